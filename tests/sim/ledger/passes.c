@@ -28,17 +28,26 @@ struct pass pass_begin(struct ledger_log *log, int32_t leader, int32_t leader_ep
 
 /* ---- What is there. ---- */
 
-/* A copy's records reach the original through the bucket, or with a broker that has joined the
- * copy. Only recovered controllers admit that broker: its metadata look like lost decisions. */
-static bool may_reach_parent(const struct ledger_log *copy)
+/* Whether the records of a copy may have reached the cluster that it was made of. */
+typedef bool (*reach_fn)(const struct ledger_log *copy);
+
+static bool by_bucket(const struct ledger_log *copy)
 {
-    return copy->has_owned_bucket || (copy->is_copy && copy->had_misled_replica &&
-                                      ledger_cluster(copy->parent->cluster)->was_recovered);
+    return copy->has_owned_bucket;
 }
 
-static bool may_hold(const struct ledger_log *log, const struct ledger_log *origin)
+/* Only recovered controllers admit a broker that has joined the copy: its metadata look like lost
+ * decisions. */
+static bool by_broker(const struct ledger_log *copy)
 {
-    if (log == origin || log->is_internal || (origin->parent == log && may_reach_parent(origin)))
+    return copy->is_copy && copy->had_misled_replica &&
+           ledger_cluster(copy->parent->cluster)->was_recovered;
+}
+
+static bool may_hold(const struct ledger_log *log, const struct ledger_log *origin,
+                     reach_fn has_reached)
+{
+    if (log == origin || log->is_internal || (origin->parent == log && has_reached(origin)))
         return true;
     if (log->was_mirrored && log->number == origin->number &&
         strcmp(log->topic, origin->topic) == 0)
@@ -47,10 +56,10 @@ static bool may_hold(const struct ledger_log *log, const struct ledger_log *orig
     for (uint32_t i = 0; i < log->ledger->log_count && log->was_mirrored; i++) {
         const struct ledger_log *source = log->ledger->logs[i];
         if (source->is_restored && source->number == log->number &&
-            strcmp(source->topic, log->topic) == 0 && may_hold(source->parent, origin))
+            strcmp(source->topic, log->topic) == 0 && may_hold(source->parent, origin, has_reached))
             return true;
     }
-    return log->parent != NULL && may_hold(log->parent, origin);
+    return log->parent != NULL && may_hold(log->parent, origin, has_reached);
 }
 
 static struct ledger_deletion *deletion_of(struct ledger_log *log, const struct ledger_entry *e,
@@ -195,10 +204,13 @@ void pass_batch(struct pass *p, struct slice batch, const struct record_batch_he
     bool is_known = false;
     for (struct ledger_parser parser = ledger_parser(l, batch, p->log);
          ledger_parse_next(&parser, &parsed);) {
-        is_known = may_hold(p->log, ledger_record(l, parsed.first_id)->produced_to);
+        const struct ledger_log *origin = ledger_record(l, parsed.first_id)->produced_to;
+        bool is_expected = may_hold(p->log, origin, by_bucket);
+        is_known = is_expected || may_hold(p->log, origin, by_broker);
         if (!is_known) break;
 
         struct ledger_entry *e = ledger_add(p->log, &parsed, header, p->leader_epoch);
+        if (!is_expected) ledger_use(EXCEPTION_admitted_broker, e, parsed.records);
         e->pass = p->number;
         e->found = parsed.records;
         check_delivery(p, e, &parsed, delivery);

@@ -49,6 +49,10 @@
       "A leader with another cluster's controllers compacts by records that the ledger has not " \
       "read.", \
       "When a later leader has the removed records.") \
+    X(admitted_broker, "[untrue]", \
+      "Recovered controllers admit a broker that has had a replica in a copy of the cluster. The " \
+      "partition may then have the copy's records.", \
+      "Never, for that partition: the records stay.") \
     X(delay_passed, "[destroyed]", \
       "After the whole `remote.delete.delay.ms`, a cluster erases objects that it cannot know" \
       " to be needed: by a copy or the original of the cluster, by a restore in another " \
