@@ -1,31 +1,27 @@
 #include "broker/log_dirs/duplicates.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "broker/log_dirs/last_run.h"
 #include "common/base/check.h"
-#include "common/text/strbuf.h"
 #include "journal/format/epochs.h"
 #include "journal/format/files.h"
 #include "journal/format/quarantine.h"
 #include "journal/format/scan.h"
 
-#define WHY_SIZE (2 * FS_PATH_MAX + 512)
+#define WHY_SIZE (2 * (FS_PATH_MAX + META_NAME_MAX) + 256)
 
 /* One of the two replicas. */
 struct copy {
     uint32_t dir;
-    bool has_failed; /* Its disk failed in an earlier run. */
-    bool is_moved;   /* It has the file DIR_MOVED_FILE: it replaces the other replica. */
-    int64_t first; /* Where the first epoch of its checkpoint starts; 0 without one. */
+    bool has_failed;    /* Its disk failed in an earlier run. */
+    bool is_moved;      /* It has the file DIR_MOVED_FILE: it replaces the other replica. */
     uint64_t run_index; /* The metadata index of the last run that used its log directory. */
     struct uuid topic_id;
     uint64_t size_bytes;
-    int64_t start; /* -1: there is no segment. */
-    int64_t last;  /* The base offset of the last segment that is not empty; -1: there is none. */
+    int64_t last; /* The base offset of the last segment that is not empty; -1: there is none. */
     int64_t end;
     struct epochs epochs;
     char path[FS_PATH_MAX + META_NAME_MAX];
@@ -38,7 +34,6 @@ static void visit_file(void *arg, const struct fs_entry *entry)
     struct copy *c = arg;
     int64_t base;
     if (entry->is_dir || !files_parse_as(entry->name, ".log", &base)) return;
-    if (c->start < 0 || base < c->start) c->start = base;
     if (base > c->end) c->end = base;
     if (entry->size_bytes > 0 && base > c->last) c->last = base;
     c->size_bytes += entry->size_bytes;
@@ -66,7 +61,7 @@ static int find_end(struct fs *fs, struct copy *c)
 
 static int read_copy(struct fs *fs, const char *path, struct copy *c)
 {
-    *c = (struct copy){.start = -1, .last = -1};
+    *c = (struct copy){.last = -1};
     (void)snprintf(c->path, sizeof c->path, "%s", path);
     struct path mark = files_named(c->path, DIR_MOVED_FILE);
     struct file *file = NULL;
@@ -77,7 +72,6 @@ static int read_copy(struct fs *fs, const char *path, struct copy *c)
     if (rc == 0 || rc == -ERR_ABSENT) rc = fs->ops->list(fs, c->path, visit_file, c);
     if (rc != 0) return rc;
     rc = files_load_epochs(fs, c->path, &c->epochs);
-    if (c->epochs.count > 0) c->first = c->epochs.items[0].start_offset;
     if (rc == -ERR_ABSENT || rc == -ERR_CORRUPT) rc = 0; /* The batches name the last epochs. */
     return rc == 0 && c->last >= 0 ? find_end(fs, c) : rc;
 }
@@ -130,25 +124,11 @@ static bool is_more_up_to_date(const struct copy *a, const struct copy *b)
     return epoch != other ? epoch > other : a->end > b->end;
 }
 
-/* Returns whether both replicas followed the same leaders. A log that was started empty without
- * them has only later epochs. If the log that is ahead starts at or after the other's log end
- * offset, the other log is not needed. Nor is it if the first epoch starts there: that log was
- * fetched from a leader that had compacted the earlier records. */
-static bool is_same_log(const struct copy *ahead, const struct copy *behind)
-{
-    for (uint32_t i = 0; i < ahead->epochs.count; i++) {
-        for (uint32_t j = 0; j < behind->epochs.count; j++) {
-            if (ahead->epochs.items[i].epoch == behind->epochs.items[j].epoch) return true;
-        }
-    }
-    return ahead->start >= behind->end || (ahead->first > 0 && ahead->first >= behind->end);
-}
-
-/* Returns the replica to discard, or NULL if an operator or the metadata must decide. *reason is
- * why the replica goes to the quarantine, or NULL if it is deleted. */
+/* Returns the replica to discard, or NULL if the metadata must decide. *reason is why the replica
+ * goes to the quarantine, or NULL if it is deleted. */
 static const struct copy *loser_of(const struct copy *a, const struct copy *b, const char **reason)
 {
-    const struct copy *ahead = is_more_up_to_date(b, a) ? b : a, *behind = ahead == a ? b : a;
+    const struct copy *behind = is_more_up_to_date(b, a) ? a : b;
     const struct copy *moved = a->is_moved ? a : b, *source = moved == a ? b : a;
     *reason = NULL;
     if (!uuid_equal(a->topic_id, b->topic_id)) return NULL;
@@ -162,7 +142,7 @@ static const struct copy *loser_of(const struct copy *a, const struct copy *b, c
     *reason = "its disk had failed, and the replica was created again";
     if (a->has_failed != b->has_failed) return a->has_failed ? a : b;
     *reason = "another log directory had a later copy of the replica";
-    return is_same_log(ahead, behind) ? behind : NULL;
+    return behind;
 }
 
 const char *duplicates_choose(struct fs *fs, const char *a, const char *b)
@@ -199,34 +179,12 @@ static int discard(struct fs *fs, const struct copy *loser, const char *reason,
     return 0;
 }
 
-static void describe_copy(struct strbuf *w, const struct copy *c)
-{
-    if (c->end <= c->start) {
-        strbuf_printf(w, "%s has no records", c->path);
-        return;
-    }
-    int32_t first = c->epochs.count == 0 ? -1 : c->epochs.items[0].epoch;
-    strbuf_printf(w, "%s has offsets %" PRId64 " to %" PRId64 " (leader epochs %d to %d)", c->path,
-                  c->start, c->end - 1, first, epochs_last(&c->epochs));
-}
-
-static char *describe_conflict(const struct copy *a, const struct copy *b, int rc)
+static char *describe_error(const struct copy *a, const struct copy *b, int rc)
 {
     char *why = malloc(WHY_SIZE);
     CHECK(why != NULL);
-    struct strbuf w = {.to = why, .size = WHY_SIZE};
-    if (rc != 0) {
-        strbuf_printf(&w, "cannot compare the duplicate replicas %s and %s: %s", a->path, b->path,
-                      err_text(rc));
-        return why;
-    }
-    strbuf_printf(&w, "two log directories hold replicas with no records in common: ");
-    describe_copy(&w, a);
-    strbuf_printf(&w, ", and ");
-    describe_copy(&w, b);
-    strbuf_printf(&w,
-                  ". Stop this broker, move the unwanted directory out of log.dirs, and start the "
-                  "broker again");
+    (void)snprintf(why, WHY_SIZE, "cannot compare the duplicate replicas %s and %s: %s", a->path,
+                   b->path, err_text(rc));
     return why;
 }
 
@@ -250,7 +208,7 @@ void duplicates_resolve(struct fs *fs, struct log_dirs *dirs, struct dir_entry *
         (void)count_add(&dirs->dirs[e->dir].replicas, 1);
     } else {
         e->duplicate_topic_id = b.topic_id;
-        if (rc != 0 || uuid_equal(a.topic_id, b.topic_id)) e->why = describe_conflict(&a, &b, rc);
+        if (rc != 0) e->why = describe_error(&a, &b, rc);
     }
     epochs_close(&a.epochs);
     epochs_close(&b.epochs);

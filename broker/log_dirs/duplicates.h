@@ -10,12 +10,11 @@
  *     one is deleted.
  *   - A disk failed, and the replica was created again on another disk: the older one goes to
  *     the quarantine.
- *   - log.dirs did not list a directory for a while, and the replica was fetched again from other
- *     brokers: the longer log is kept or, if they diverge, the one that was used last. The other
- *     one goes to the quarantine.
- *   - The same, but there was no other replica: the two logs have nothing in common, and both hold
- *     records that exist nowhere else. An operator must choose.
+ *   - log.dirs did not list a directory for a while, and the replica was created again: the longer
+ *     log is kept or, if they diverge, the one that was used last. The other one goes to the
+ *     quarantine, where it stays if it may be a last copy.
  *   - The replicas belong to two topics of the same name: the metadata decide (image.c).
+ *   - One of the replicas cannot be read: the replica is offline, and both stay where they are.
  */
 #ifndef BROKER_LOG_DIRS_DUPLICATES_H
 #define BROKER_LOG_DIRS_DUPLICATES_H
@@ -33,7 +32,7 @@ void duplicates_resolve(struct fs *fs, struct log_dirs *dirs, struct dir_entry *
                         struct duplicates_report *report);
 
 /* Returns which of two directories with the same topic ID duplicates_resolve() would keep, if
- * neither disk has failed. Returns `a` if an operator has to choose. Changes nothing. */
+ * neither disk has failed. Returns `a` if one cannot be read. Changes nothing. */
 const char *duplicates_choose(struct fs *fs, const char *a, const char *b);
 
 #endif

@@ -3,12 +3,9 @@
 #include <fnmatch.h>
 #include <string.h>
 
-#include "broker/log_dirs/dirs.h"
-#include "broker/partition/storage/directory.h"
 #include "broker/shard.h"
 #include "broker/state/state.h"
 #include "common/base/check.h"
-#include "tests/sim/cluster/disk_log.h"
 #include "tests/sim/world/sim_files.h"
 
 #define FOREIGN_DIR "/foreign"
@@ -16,7 +13,6 @@
 #define STOP_AHEAD_MAX_US 2000000u
 #define FULL_MOVE_USUAL_US 1500000u
 #define FULL_MOVE_MAX_US 10000000u /* Without other faults; connections may have to time out. */
-#define RESTART_US 100000u
 #define NAMES_MAX 128
 
 static uint64_t draw(struct prng *p, uint64_t min, uint64_t max)
@@ -333,65 +329,6 @@ static bool has_reported_all(const struct nemesis *n, const struct cluster_node 
     return true;
 }
 
-/* ---- Duplicate replicas with no records in common ---- */
-
-struct duplicate {
-    const struct history *history;
-    uint32_t part;
-    bool has_batches;
-    bool has_committed;
-};
-
-static bool visit_batch(void *arg, struct slice batch, const struct record_batch_header *header)
-{
-    (void)batch;
-    struct duplicate *d = arg;
-    const struct committed_batch *b = history_find(d->history, d->part, header->base_offset);
-    d->has_batches = true;
-    d->has_committed = b != NULL && b->leader_epoch == header->partition_leader_epoch;
-    return !d->has_committed;
-}
-
-/* The broker asks its operator to choose. That is justified only if one log has nothing but
- * uncommitted records. Any other replica stays offline, and the run fails. */
-static bool maybe_move_duplicate(struct nemesis *n, struct cluster_node *node, uint32_t part)
-{
-    const struct history *h = n->oracles->history;
-    const struct topic_info *t = &h->topics[h->parts[part].topic];
-    const struct log_dirs *dirs = node->broker.shards[0]->host.log_dirs;
-    if (dirs == NULL || topic_is_internal(t) || t->is_deleted) return false;
-
-    const struct dir_entry *e = log_dirs_find(dirs, t->name, h->parts[part].number);
-    if (e == NULL || e->why == NULL) return false;
-
-    for (uint32_t i = 0; i < cluster_dir_count(node); i++) {
-        char path[FS_PATH_MAX], kept[FS_PATH_MAX];
-        struct duplicate d = {.history = h, .part = part};
-        directory_path(cluster_dir(node, i), t->name, h->parts[part].number, path);
-        (void)disk_log_read(&(struct disk_log){0}, sim_node_fs(node->node), path, INT64_MAX,
-                            visit_batch, &d);
-        if (!d.has_batches || d.has_committed) continue;
-
-        (void)snprintf(kept, sizeof kept, "/unwanted/%llu", (unsigned long long)nemesis_now_us(n));
-        nemesis_inject(n, FAULT_kill_broker, node, NULL, RESTART_US);
-        sim_files_move(node->node, path, kept);
-        note_other_files(n, node);
-        return true;
-    }
-    return false;
-}
-
-/* Beyond the guarantees, mistakes/remedies.c does this. */
-static void choose_duplicate(struct nemesis *n, struct cluster_node *node)
-{
-    if (!n->is_over || n->cluster->is_past_guarantees) return;
-    if (node->busy > 0 || !nemesis_is_known(n, node)) return;
-
-    for (uint32_t i = 0; i < n->oracles->history->part_count; i++) {
-        if (maybe_move_duplicate(n, node, i)) return;
-    }
-}
-
 /* ---- A disk that fills during a move ---- */
 
 static bool is_target(const struct shard *s, const struct partition *p)
@@ -554,7 +491,6 @@ static void check_again(void *nemesis)
     for (uint32_t i = 0; i < n->cluster->options.broker_count; i++) {
         struct cluster_node *node = &n->cluster->brokers[i];
         if (node->is_mistaken && has_reported_all(n, node)) node->is_mistaken = false;
-        choose_duplicate(n, node);
     }
     for (uint32_t i = 0; i < n->count; i++) {
         struct fault *f = n->faults[i];

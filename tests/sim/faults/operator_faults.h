@@ -5,10 +5,6 @@
  * loses data until the metadata show the outcome. It is corrected at any time, and often just after
  * all other brokers have been killed, so that the outdated broker returns first.
  *
- * A directory that returns may have a log with no record in common with the rebuilt one. The
- * replica then stays offline. After the faults, the operator moves one of the two out of log.dirs,
- * but only if none of its records was committed.
- *
  *   [halt]   A node that refuses to run names the cause. It does refuse another node's directory.
  *   [stuck]  An automatic move does not wait for a target whose disk is full.
  */

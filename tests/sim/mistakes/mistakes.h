@@ -46,7 +46,7 @@
 
 #define REMEDIES(X)     \
     X(doctor) X(copy_taken_back) X(transaction_aborted) X(log_repair) \
-    X(duplicate_moved) X(new_disk) \
+    X(new_disk) \
     X(quorum_recovery)  \
     X(second_recovery)  \
     X(voter_added)      \

@@ -133,26 +133,17 @@ static bool read_plan(struct plan *plan, const json_t *rows, const char *id)
     return true;
 }
 
-/* Of two directories of one replica, the operator moves either out of log.dirs, and keeps it. */
-static void fix_replica(struct mistake *m, struct cluster_node *n, char *name, bool may_repair)
+static void repair_replica(struct mistake *m, struct cluster_node *n, char *name)
 {
-    char paths[2][FS_PATH_MAX], kept[FS_PATH_MAX], *dash = strrchr(name, '-');
-    uint32_t count = 0;
     for (uint32_t i = 0; i < cluster_dir_count(n) && n->busy == 0; i++) {
-        (void)snprintf(paths[count], sizeof paths[0], "%s/%s", cluster_dir(n, i), name);
-        count += sim_files_exist(n->node, paths[count]);
-    }
-    if (count == 1 && may_repair) {
-        *dash = '\0';
-        remedy_repair_log(m, n, paths[0], name);
-    }
-    if (count < 2) return;
+        char path[FS_PATH_MAX];
+        (void)snprintf(path, sizeof path, "%s/%s", cluster_dir(n, i), name);
+        if (!sim_files_exist(n->node, path)) continue;
 
-    (void)snprintf(kept, sizeof kept, "/unwanted/%s.%llu", name,
-                   (unsigned long long)m->counts->duplicate_moved++);
-    mistake_hold(n);
-    sim_files_move(n->node, paths[prng_range(&m->prng, 0, 1)], kept);
-    mistake_release(n);
+        *strrchr(name, '-') = '\0';
+        remedy_repair_log(m, n, path, name);
+        return;
+    }
 }
 
 /* Returns whether the plan has such advice. It follows the first one. */
@@ -162,7 +153,7 @@ static bool fix_offline_replica(struct mistake *m, const char *out)
     if (!cut(out, "offline on broker ", ":", id)) return false;
 
     CHECK(cut(out, "search its log for \"", ": ", name));
-    fix_replica(m, &m->run->cluster.brokers[strtol(id, NULL, 10) - 1], name, true);
+    repair_replica(m, &m->run->cluster.brokers[strtol(id, NULL, 10) - 1], name);
     return true;
 }
 
@@ -296,16 +287,6 @@ static void accept_new_disk(struct mistake *m, const char *object)
     mistake_release(n);
 }
 
-/* The broker's log names a duplicate. With a leader, it must repair all other damage itself. */
-static void read_log_of_follower(struct mistake *m, const char *solution)
-{
-    char id[ADVICE_SIZE], name[ADVICE_SIZE];
-    if (!cut(solution, "the replica on broker ", ":", id)) return;
-
-    CHECK(cut(solution, "jackdaw why ", "`", name));
-    fix_replica(m, &m->run->cluster.brokers[strtol(id, NULL, 10) - 1], name, false);
-}
-
 /* Returns NULL if nothing was to be done. */
 static const char *follow(struct mistake *m, const json_t *finding)
 {
@@ -325,7 +306,6 @@ static const char *follow(struct mistake *m, const json_t *finding)
                                    TIMEOUT_S, operands));
         return NULL;
     }
-    read_log_of_follower(m, solution);
     if (!cut(solution, "jackdaw partitions recover ", "`", operands)) return NULL;
     if (strcmp(check, "set-aside") != 0) {
         (void)recover(m, operands, false);

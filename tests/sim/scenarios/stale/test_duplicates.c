@@ -24,14 +24,14 @@ static void write_log(struct fs *fs, const char *dir, struct epoch_start epoch, 
     cr_assert_eq(files_store_epochs(fs, dir, &(struct epochs){.count = 1, .items = &epoch}), 0);
 }
 
-Test(duplicates, one_is_older_if_compaction_has_removed_its_epochs_from_the_other)
+Test(duplicates, of_two_without_a_common_epoch_the_later_one_is_kept)
 {
     struct fs *fs = open_disk();
     write_log(fs, "/old", (struct epoch_start){0, 0}, 33);
     write_log(fs, "/compacted", (struct epoch_start){2, 33}, 220);
     write_log(fs, "/unrelated", (struct epoch_start){2, 32}, 220);
     cr_assert_str_eq(duplicates_choose(fs, "/old", "/compacted"), "/compacted");
-    cr_assert_str_eq(duplicates_choose(fs, "/old", "/unrelated"), "/old"); /* No choice. */
+    cr_assert_str_eq(duplicates_choose(fs, "/old", "/unrelated"), "/unrelated");
     cluster_rig_close(&rig);
 }
 
