@@ -15,8 +15,8 @@ struct bucket_care {
 
 /* Runs `doctor`, reads the brokers' logs, and follows their advice. A remedy (mistake.h). */
 const char *remedy_bucket(struct mistake *m, struct bucket_care *care);
-/* The same, from the time at which a partition has lost its manifest. Its older records cannot be
- * read until then. */
+/* The same, from the time at which a partition has lost its manifest, or misses records that are in
+ * the bucket's quarantine. Its older records cannot be read until then. */
 const char *remedy_conflicts(struct mistake *m, struct bucket_care *care);
 /* Runs `jackdaw takeover` until it succeeds, once the cluster has not owned its bucket for a while
  * (takeover.c). The first call that finds that chooses `--keep`. */

@@ -8,6 +8,7 @@
 #include "broker/tier/bucket.h"
 #include "broker/tier/download.h"
 #include "broker/tier/recovery/verify.h"
+#include "journal/remote/kept.h"
 #include "proto/config/key_names.h"
 #include "proto/config/topic_configs.h"
 #include "tests/sim/command/command.h"
@@ -439,6 +440,25 @@ const char *remedy_bucket(struct mistake *m, struct bucket_care *care)
     return care->problem != NULL ? care->problem : left;
 }
 
+/* Returns whether the leader misses only records that another history has set aside. */
+static bool misses_set_aside(const struct sim_bucket *b, const struct partition *p)
+{
+    const struct tier_missing *missing = tier_verify_missing(p);
+    bool is_kept = false;
+    for (uint32_t i = 0; i < b->count && missing != NULL && !is_kept; i++) {
+        const struct sim_object *o = b->objects[i];
+        struct kept_name name;
+        struct kept_entry e = {0};
+        if (o->bytes == NULL || !kept_parse_key(o->key, &name) || name.is_dropped) continue;
+        if (!uuid_equal(name.topic_id, p->key.topic_id) || name.partition != p->key.partition)
+            continue;
+        is_kept = kept_decode(buf_slice(o->bytes), &e) == 0 && e.reason == KEPT_OTHER_CLUSTER &&
+                  e.manifest.start <= missing->from && missing->end <= e.manifest.end;
+        kept_entry_close(&e);
+    }
+    return is_kept;
+}
+
 static bool is_unreadable(const struct mistake *m, const struct partition *p)
 {
     if (p == NULL || p->tier.upload == NULL) return false;
@@ -448,8 +468,9 @@ static bool is_unreadable(const struct mistake *m, const struct partition *p)
     if (t->origin[0] != '\0' || is_comparing(p)) return false;
     if (t->manifest_size == 0) return journal_start(p->journal) > t->start;
 
+    const struct sim_bucket *b = &mistake_store(m)->bucket;
     struct remote_key key = layout_object(tier_partition_dir(p).text, OBJECT_MANIFEST, t->manifest);
-    return sim_bucket_find(&mistake_store(m)->bucket, key.text) == NULL;
+    return sim_bucket_find(b, key.text) == NULL || misses_set_aside(b, p);
 }
 
 const char *remedy_conflicts(struct mistake *m, struct bucket_care *care)
