@@ -221,16 +221,57 @@ static bool fits_any_state(struct claim *c)
     return false;
 }
 
-/* A version that is back changes the responses about its subject, and about its references. */
-static bool may_show_revived(const struct claim *c)
+static bool has_hidden(const struct claim *c, int64_t number)
+{
+    for (uint32_t i = 0; i < c->h->version_count; i++) {
+        const struct stored_version *v = &c->h->versions[i];
+        if (v->subject == c->call->subject && v->number == number &&
+            schema_history_is_hidden(c->h, c->state, v))
+            return true;
+    }
+    return false;
+}
+
+static bool fits_versions_without_hidden(struct claim c, struct slice body)
+{
+    json_t *root = json_loadb((const char *)body.data, body.size, 0, NULL);
+    for (size_t i = 0; i < json_array_size(root); i++) {
+        int64_t number = json_integer_value(json_array_get(root, i));
+        if (has_hidden(&c, number)) c.r.list -= item_hash(number);
+    }
+    json_decref(root);
+    if (c.r.list == 0) c.r.code = CODE_NO_SUBJECT;
+    return fits_versions(&c);
+}
+
+/* Whether the response can be due to a hidden version that is back. A refusal does not name it. */
+static bool may_show(const struct claim *c, const struct stored_version *v, struct slice body)
 {
     const struct schema_call *call = c->call;
-    for (const struct stored_version *v = c->h->versions; v < c->h->versions + c->h->version_count;
-         v++) {
-        bool is_concerned = v->subject == call->subject || call->kind == CALL_LIST_SUBJECTS ||
-                            v->subject == SUBJECT_BASE || call->subject == SUBJECT_BASE;
-        if (v->may_revive && is_concerned)
-            return schema_history_excuse(c->h, EXCEPTION_unproved_copy, v->id);
+    bool is_of_subject = v->subject == call->subject;
+    if (c->r.code != CODE_OK)
+        return call->kind < CALL_GET_ID &&
+               (is_of_subject || v->subject == SUBJECT_BASE || call->subject == SUBJECT_BASE);
+
+    if (call->kind == CALL_LIST_SUBJECTS)
+        return schema_history_version(c->h, c->state, v->subject, 0, call->with_deleted) == NULL;
+    if (!is_of_subject) return false;
+    if (call->kind == CALL_LIST_VERSIONS) return fits_versions_without_hidden(*c, body);
+    if (call->kind == CALL_DELETE_VERSION) return v->number == call->number;
+    return call->kind == CALL_DELETE_SUBJECT || describes(c, v);
+}
+
+static bool may_show_revived(struct claim *c, struct slice body)
+{
+    const struct schema_history *h = c->h;
+    if (!h->copy.is_unproved) return false;
+
+    for (c->state = first_state(h, c->call->state); c->state <= h->state; c->state++) {
+        for (const struct stored_version *v = h->versions; v < h->versions + h->version_count;
+             v++) {
+            if (schema_history_is_hidden(h, c->state, v) && may_show(c, v, body))
+                return schema_history_excuse(h, EXCEPTION_unproved_copy, v->id);
+        }
     }
     return false;
 }
@@ -295,7 +336,7 @@ void response_check(struct schema_history *h, const struct schema_call *call, in
             return;
     } else if (is_excused(h, &c)) {
         return;
-    } else if (fits_any_state(&c) || may_show_revived(&c)) {
+    } else if (fits_any_state(&c) || may_show_revived(&c, body)) {
         count(h, &c);
         return;
     }

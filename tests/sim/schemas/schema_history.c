@@ -28,6 +28,13 @@ struct stored_version *schema_history_version(const struct schema_history *h, ui
     return found;
 }
 
+bool schema_history_is_hidden(const struct schema_history *h, uint32_t state,
+                              const struct stored_version *v)
+{
+    return v->removed <= h->copy.last_state && v->removed <= state && state < v->erased &&
+           schema_history_version(h, state, v->subject, v->number, true) == NULL;
+}
+
 bool schema_history_is_referenced(const struct schema_history *h, uint32_t state, int32_t number,
                                   bool by_deleted)
 {
@@ -228,15 +235,18 @@ static bool has_lost_race(struct schema_history *h, const struct parsed_record *
     return has_lost;
 }
 
-/* An unproved copy may have missed the tombstone of a key with "seq". That of the plain key hides
- * the version only until compaction removes it. */
-static void note_tombstone(struct schema_history *h, const struct parsed_record *r, int32_t number)
+/* The record replaces the earlier one of its key. `owner` is NULL for a tombstone. */
+static void move_key(struct schema_history *h, const struct parsed_record *r,
+                     struct stored_version *owner)
 {
-    for (uint32_t i = 0; i < h->version_count; i++) {
-        struct stored_version *v = &h->versions[i];
-        if (v->subject != r->subject || v->number != number) continue;
-        if (json_object_get(r->key, "seq") != NULL) v->has_seq_key = false;
-        v->may_revive |= v->has_seq_key && r->is_copy && h->copy.is_unproved;
+    int32_t node = number_of(r->key, "node");
+    for (struct stored_version *v = h->versions; v < h->versions + h->version_count; v++) {
+        if (v->subject != r->subject || v->number != number_of(r->key, "version")) continue;
+        if (node == 0)
+            v->has_plain_key = v == owner;
+        else if (v == owner || v->key_node == node)
+            v->key_node = v == owner ? node : 0;
+        if (!v->has_plain_key && v->key_node == 0 && v->erased == STATE_NEVER) v->erased = h->state;
     }
 }
 
@@ -248,7 +258,8 @@ static void apply_schema(struct schema_history *h, const struct parsed_record *r
                                .schema = schema_in_text(text_of(r->value, "schema")),
                                .added = h->state,
                                .deleted = STATE_NEVER,
-                               .removed = STATE_NEVER};
+                               .removed = STATE_NEVER,
+                               .erased = STATE_NEVER};
     CHECK(v.subject < SUBJECT_COUNT && v.number > 0);
     struct id_space *ids = &h->ids[subject_context(v.subject)];
     if (has_lost_race(h, r)) {
@@ -257,7 +268,7 @@ static void apply_schema(struct schema_history *h, const struct parsed_record *r
     }
     struct stored_version *old = schema_history_version(h, h->state, v.subject, v.number, true);
     if (r->value == NULL) {
-        note_tombstone(h, r, v.number);
+        move_key(h, r, NULL);
         if (old != NULL) delete_version(h, r, old, true);
         return;
     }
@@ -265,15 +276,16 @@ static void apply_schema(struct schema_history *h, const struct parsed_record *r
     check_id(h, r, &v);
     set_id(ids, v.id, v.schema);
     if (old != NULL && is_deleted && old->id == v.id) {
+        move_key(h, r, old);
         delete_version(h, r, old, false);
         return;
     }
     if (!r->is_copy) check_new(h, r, &v);
     if (old != NULL) old->removed = h->state;
-    v.has_seq_key = json_object_get(r->key, "seq") != NULL;
     if (is_deleted) v.deleted = h->state;
     h->versions = grown32(h->versions, h->version_count, &h->version_capacity, sizeof v);
     h->versions[h->version_count++] = v;
+    move_key(h, r, &h->versions[h->version_count - 1]);
 }
 
 static void apply_record(struct schema_history *h, const struct parsed_record *r)
@@ -356,6 +368,7 @@ static bool visit_schemas(void *history, struct slice batch,
         sim_violation(h->cluster->sim, "[committed] " SCHEMAS_TOPIC "-0 has a gap at %" PRId64,
                       h->end);
     h->state++;
+    if (is_copied) h->copy.last_state = h->state;
     h->end = batch_last_offset(header) + 1;
     struct record_cursor cursor = kafka_batch_records(batch);
     for (struct record record; kafka_record_next(&cursor, &record);) {

@@ -39,7 +39,7 @@ struct schema_counts {
 #undef X
 };
 
-/* The last three are the first states in which it is so; or STATE_NEVER. */
+/* From `added` to `erased`, these are the first states in which it is so; or STATE_NEVER. */
 struct stored_version {
     enum sim_subject subject;
     int32_t number;
@@ -48,8 +48,10 @@ struct stored_version {
     uint32_t added;
     uint32_t deleted; /* Softly. */
     uint32_t removed;
-    bool has_seq_key; /* Its key has "seq", and no tombstone yet. */
-    bool may_revive;  /* It is removed, but may be back after a compaction. */
+    uint32_t erased; /* Each of its keys has a later record, so compaction leaves nothing. */
+    /* The keys whose last record is of this version. */
+    bool has_plain_key;
+    int32_t key_node; /* Of the key with "seq", which it identifies; 0: none. */
 };
 
 struct given_id {
@@ -71,6 +73,7 @@ struct schema_copy {
     int32_t own_epoch;                   /* Earlier epochs are copies; 0: those below `end` are. */
     int64_t end;                         /* It must reach this offset; 0: it may be behind. */
     bool is_unproved;                    /* It may have missed tombstones. */
+    uint32_t last_state;                 /* The last one that copied records have made. */
     uint32_t complete_state;             /* The first one that may be served. */
     uint64_t unlocked_us;                /* When it first accepted a change; 0: not yet. */
 };
@@ -140,6 +143,10 @@ static inline bool version_is_live(const struct stored_version *v, uint32_t stat
 struct stored_version *schema_history_version(const struct schema_history *h, uint32_t state,
                                               enum sim_subject subject, int32_t number,
                                               bool with_deleted);
+/* Whether only the copied tombstone of another key removes it. If so, it is back in a registry that
+ * is loaded after compaction has removed that tombstone. */
+bool schema_history_is_hidden(const struct schema_history *h, uint32_t state,
+                              const struct stored_version *v);
 /* Whether a version refers to this one of SUBJECT_BASE. */
 bool schema_history_is_referenced(const struct schema_history *h, uint32_t state, int32_t number,
                                   bool by_deleted);
