@@ -27,22 +27,29 @@ static bool is_older(const struct ledger_entry *e, int64_t limit_ms)
     return is_older_at(e, limit_ms, true_now_ms(e->log->ledger));
 }
 
+/* A clock that is behind lets nothing expire, but the cleaner counts delete horizons from it. */
 void asked_follow_clock(const struct cluster_node *n)
 {
     const struct cluster *c = n->cluster;
     if (sim_node_state(n->node) != SIM_RUNNING) return;
 
-    int64_t now_ms = env_wall_ms(sim_node_env(n->node, 0)) - c->options.world.wall_skew_max_ms;
-    int64_t ahead_ms = now_ms - true_now_ms(c->ledger);
-    if (ahead_ms <= 0 || ahead_ms > WALL_TOLERANCE_MS) return;
+    int64_t wall_ms = env_wall_ms(sim_node_env(n->node, 0));
+    int64_t skew_ms = c->options.world.wall_skew_max_ms;
+    int64_t ahead_ms = wall_ms - skew_ms - true_now_ms(c->ledger);
+    int64_t behind_ms =
+        SIM_WALL_START_MS + (int64_t)(sim_now_us(c->sim) / 1000) - skew_ms - wall_ms;
+    bool is_ahead = ahead_ms > 0 && ahead_ms <= WALL_TOLERANCE_MS;
+    bool is_behind = behind_ms > 0 && behind_ms <= WALL_TOLERANCE_MS;
+    if (!is_ahead && !is_behind) return;
 
     for (uint32_t i = 0; i < c->ledger->log_count; i++) {
         const struct ledger_log *log = c->ledger->logs[i];
         for (uint32_t k = 0; k < log->count && log->cluster == c; k++) {
             struct ledger_entry *e = log->entries[k];
-            if (is_older_at(e, log->retention.ms, now_ms))
+            if (is_ahead && is_older_at(e, log->retention.ms, wall_ms - skew_ms))
                 ledger_except(e, UINT16_MAX, EXCEPTION_small_jump);
-            if (is_older_at(e, log->delete_retention_ms, now_ms))
+            if (is_behind ? log->delete_retention_ms >= 0
+                          : is_older_at(e, log->delete_retention_ms, wall_ms - skew_ms))
                 ledger_except(e, e->batch.tombstones, EXCEPTION_small_jump);
         }
     }

@@ -66,8 +66,9 @@
       "`metadata.copy` with the later one.", \
       "When the limit is raised again.") \
     X(small_jump, "[destroyed], [unreported]", \
-      "A broker's clock has jumped ahead by at most a minute, so it is trusted. The records have " \
-      "expired by that clock.", \
+      "A broker's clock has jumped by at most a minute, so it is trusted. The records have " \
+      "expired by a clock that is ahead, or are tombstones that got their delete horizon from " \
+      "one that is behind.", \
       "When the clock is back; later records are protected.") \
     X(no_witness, "[destroyed], [unreported]", \
       "The controllers have lost their metadata about records, and faults have destroyed every " \
