@@ -348,15 +348,26 @@ static bool read_policies(struct logs *l, const struct rewind_plan *p, struct mi
     return !matters || retention_find_compacted(c, &p->here, l->is_compacted);
 }
 
+/* Only a mirrored topic tells which of its partitions it is. */
+static bool is_unproved(const struct mirrors *ours, const struct partition_info *p)
+{
+    const struct copied_topic *t = mirrors_topic(ours, p->topic->name);
+    if (t == NULL || !t->is_unproved) return false;
+    if (t->state == MIRROR_PROMOTED || t->partitions == NULL) return true;
+    return p->number < t->partition_count && t->partitions[p->number].status.is_unproved;
+}
+
 /* Lowers the offset as the leader will, if the log cannot continue at the divergence: see
- * mirrored_end_before_gap() and mirrored_position(). */
-static void foresee_lower_cut(struct logs *l, size_t index, size_t source_index, bool is_kept)
+ * mirrored_end_before_gap(), mirrored_keeps_keys() and mirrored_position(). */
+static void foresee_lower_cut(struct logs *l, size_t index, size_t source_index, bool is_kept,
+                              bool has_late_gap)
 {
     int64_t offset = proved_end(l, index, source_index), start = l->starts[index];
     int64_t open = l->stable_ends[index] > start ? l->stable_ends[index] : start;
     if (offset <= start) return;
 
     bool has_gap = is_kept && l->source_starts[source_index] > offset;
+    bool keeps_keys = is_kept && l->is_compacted[index] && l->source_starts[source_index] > start;
     bool is_open = l->stable_ends[index] >= 0 && open < offset;
     if (l->is_compacted[index] && is_open) {
         has_gap = is_kept && l->source_starts[source_index] > open;
@@ -367,6 +378,10 @@ static void foresee_lower_cut(struct logs *l, size_t index, size_t source_index,
         l->offsets[index] = start;
         l->causes[index] = "the topic is compacted, and the source has deleted later offsets. "
                            "Without their tombstones, deleted keys could return";
+    } else if (has_late_gap && keeps_keys) {
+        l->offsets[index] = start;
+        l->causes[index] = "the copy may have missed tombstones, and the source has deleted its "
+                           "first offsets. Deleted keys could return";
     } else if (has_gap && is_open) {
         l->offsets[index] = open;
         l->causes[index] = "a transaction is open there, and the source may have deleted its end";
@@ -418,7 +433,7 @@ static int find_cuts(struct rewind_plan *p, struct mirror_command *c, const stru
     for (size_t i = 0; i < p->here.partition_count; i++) {
         const struct partition_info *h = &p->here.partitions[i];
         bool is_kept = retention_keeps_start(ours, h, l.starts[i]);
-        foresee_lower_cut(&l, i, index_in(&p->source, &p->here, i), is_kept);
+        foresee_lower_cut(&l, i, index_in(&p->source, &p->here, i), is_kept, is_unproved(ours, h));
         if (is_kept && l.causes[i] != NULL && !strings_have(&p->kept, h->topic->name))
             strings_add(&p->kept, h->topic->name);
     }

@@ -6,6 +6,7 @@
 #include "broker/mirror/fetch/proposals.h"
 #include "broker/mirror/fetch/rereads.h"
 #include "broker/partition/steps/tier.h"
+#include "broker/partition/storage/source_start.h"
 #include "common/base/check.h"
 #include "common/log_bursts.h"
 
@@ -159,9 +160,28 @@ static void describe_missed(struct mirror_fetch *f, uint32_t recopy_count)
               p->key.partition, text);
 }
 
+/* A new copy would lack the records that a reversal keeps. Only a rewind removes those. */
+static void stop_for_rewind(struct mirror_fetch *f)
+{
+    const struct partition *p = f->partition;
+    char text[FETCH_TEXT_SIZE];
+    (void)snprintf(text, sizeof text,
+                   "partition %d: the offsets that the source has compacted may have had a "
+                   "tombstone for offset %lld, so a rewind must cut offsets %lld to %lld",
+                   p->key.partition, (long long)f->missed_offset, (long long)partition_log_start(p),
+                   (long long)journal_assigned(p->journal) - 1);
+    f->stop = MIRROR_STOP_TRUNCATED;
+    progress_set_fault(&f->fault, text);
+    proposals_add(f, FETCH_PROPOSAL_STOP, -1);
+}
+
 static void maybe_recopy(struct mirror_fetch *f)
 {
     struct partition *p = f->partition;
+    if (mirrored_keeps_keys(p, f->pass_start) || mirrored_keeps_keys(p, p->mirror.source_start)) {
+        stop_for_rewind(f);
+        return;
+    }
     uint32_t count = fetch_log_of(f)->recopy_count;
     if (count >= PROMPT_RECOPIES_MAX) {
         uint64_t idle_ms = fetch_earlier(2 * window_ms(f) + IDLE_MIN_MS, IDLE_MAX_MS);

@@ -210,6 +210,7 @@ static bool take_result(struct mirror_fetch *f, const struct fetch_response_part
     if (all->is_question) {
         on_answer(f, records.records);
     } else {
+        f->pass_start = records.log_start;
         second_pass_on_records(f->pass, &records);
     }
     return true;

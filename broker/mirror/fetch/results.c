@@ -13,6 +13,7 @@
 #include "broker/mirror/fetch/session.h"
 #include "broker/partition/read/position.h"
 #include "broker/partition/steps/tier.h"
+#include "broker/partition/storage/source_start.h"
 #include "common/base/canary.h"
 #include "common/base/check.h"
 #include "common/log_bursts.h"
@@ -164,7 +165,9 @@ static void rewind_by_verdict(struct mirror_fetch *f, int64_t position, enum bat
     /* Unless the histories tell where the logs part, the removed records may be copied again. */
     int64_t common_end = v.offset > partition_log_start(f->partition) ? v.offset : position;
     int64_t lower = mirrored_end_before_gap(f->partition);
-    if (source_start > v.offset && lower < v.offset)
+    bool has_late_gap =
+        f->partition->mirror.is_unproved && mirrored_keeps_keys(f->partition, source_start);
+    if ((source_start > v.offset || has_late_gap) && lower < v.offset)
         v = histories_verdict(f, lower, match, source_start);
     if (v.action == VERDICT_WAIT) {
         suspect_cut(f, v.offset);

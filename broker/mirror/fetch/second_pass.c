@@ -4,6 +4,7 @@
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/tier.h"
+#include "broker/partition/storage/source_start.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 #include "journal/compaction/keymap.h"
@@ -50,9 +51,15 @@ static void remove_key(struct second_pass *s, struct absent_key *k)
     --*s->key_count;
 }
 
+/* Returns whether the log will follow the source's start past that offset. */
+static bool is_deleted(const struct second_pass *s, int64_t offset)
+{
+    return offset < s->source_start && !mirrored_keeps_keys(s->partition, s->source_start);
+}
+
 static void note_record(struct second_pass *s, const struct record *r, bool is_absent)
 {
-    bool is_kept = is_absent && r->value.data != NULL && r->offset >= s->source_start;
+    bool is_kept = is_absent && r->value.data != NULL && !is_deleted(s, r->offset);
     if (r->key.data == NULL || (!is_kept && s->keys == NULL)) return;
 
     struct key_hash hash = keymap_hash(r->key, s->secret);
@@ -126,7 +133,7 @@ static bool compare_batch(struct second_pass *s, const struct read_batch *ours)
     s->is_theirs_unreadable = has_batch && !open_batch(s, &h, batch, &plain, &cursor);
     bool is_read = note_batch(s, ours, &cursor);
     writer_close(&plain);
-    return is_read || batch_last_offset(&ours->header) < s->source_start;
+    return is_read || is_deleted(s, batch_last_offset(&ours->header));
 }
 
 static bool has_values(const struct read_batch *b)

@@ -2,7 +2,8 @@
  * (DESIGN 17.9). It reads the local log, and its owner fetches the source's.
  *
  * A committed value that the source lacks was overwritten or deleted there. If no later record here
- * has its key, the tombstone is missing.
+ * has its key, the tombstone is missing. Values below the source's start count only if a reversal
+ * keeps them: nothing shows that they had no tombstone.
  *
  *   COMPARE: collects the keys of such values --> SEARCH: removes those of later records
  *       ^                                              |

@@ -214,6 +214,7 @@ struct mirror_fetch {
     uint64_t trusted_ms;       /* The longest time since current_ms at a gap that was not late. */
     uint64_t appended_ms;
     bool has_appended;
+    int64_t pass_start;    /* The source's log start offset in the last second pass. */
     int64_t missed_offset; /* Of a record whose tombstone is missing. */
     const char *unreadable_at; /* Or its batch is unreadable: "here", "at the source"; or NULL. */
     char *doubt;           /* Owned. The fault of an unproved log. */

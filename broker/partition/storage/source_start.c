@@ -11,6 +11,13 @@ bool mirrored_keeps_start(const struct partition *p)
     return p->mirror.keeps_retention || p->mirror.own_end > partition_log_start(p);
 }
 
+bool mirrored_keeps_keys(const struct partition *p, int64_t source_start)
+{
+    int64_t start = partition_log_start(p);
+    return p->config.is_compacted && mirrored_keeps_start(p) && start < source_start &&
+           start < journal_assigned(p->journal);
+}
+
 static int64_t trim_offset(const struct partition *p)
 {
     const struct meta_partition *state =

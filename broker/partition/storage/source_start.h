@@ -14,6 +14,10 @@
  * then ignored, and the leader applies the topic's retention. */
 bool mirrored_keeps_start(const struct partition *p);
 
+/* Returns whether such a log is compacted, and begins below `source_start`. The source cannot show
+ * which keys of those records it has deleted since. */
+bool mirrored_keeps_keys(const struct partition *p, int64_t source_start);
+
 /* Returns whether the log start offset may be that of a source. It also holds before the replica
  * has its first role. */
 static inline bool source_start_applies(const struct partition *p)

@@ -427,7 +427,8 @@ static bool keeps_log_before_gap(const struct mirror_history *m, const struct me
         const struct meta_mirror_log *log = meta_mirror_log_of(t, (int32_t)i);
         bool is_kept = t->mirror->keeps_retention || log->own_end > 0;
         bool has_passed = m->source->history->parts[source->parts[i]].delete_before > 0;
-        if (is_kept && has_passed && (log->gap_count > 0 || t->mirror->must_not_cut)) return true;
+        bool has_gap = log->gap_count > 0 || (log->is_unproved && cluster_compacts(c, t->name));
+        if (is_kept && has_passed && (has_gap || t->mirror->must_not_cut)) return true;
     }
     return false;
 }

@@ -90,6 +90,19 @@ Test(second_pass, reads_compressed_batches)
     cr_expect_eq(compare(0, SMALL, 0), PASS_MISSED);
 }
 
+Test(second_pass, a_value_below_the_start_of_the_source_counts_if_a_reversal_keeps_it)
+{
+    produce(SMALL);
+    p->config.is_compacted = true;
+    p->mirror.state = MIRROR_COPYING;
+    cr_expect_eq(compare(0, SMALL, 2), PASS_PROVED);
+    p->mirror.own_end = 2;
+    cr_expect_eq(compare(0, SMALL, 2), PASS_MISSED);
+    p->config.is_compacted = false;
+    cr_expect_eq(compare(0, SMALL, 2), PASS_PROVED);
+    p->mirror.state = 0;
+}
+
 Test(second_pass, an_unreadable_batch_is_proved_only_if_the_source_has_all_its_records)
 {
     produce(LARGE);
