@@ -126,9 +126,10 @@ static void walk_bytes(const struct walk *w, struct slice bytes, const struct si
             e = ledger_record(w->ledger, parsed.first_id)->entries;
             for (; e != NULL; e = e->same_id) {
                 if (e->base_offset != parsed.base_offset) continue;
-                /* An earlier leader may have an uncommitted try of the batch at the same offset. */
-                bool is_earlier_try = header.partition_leader_epoch < e->batch_epoch;
-                w->visit(w->arg, e, parsed.records, is_durable && !is_earlier_try);
+                /* Another leader may have an uncommitted try of the batch at the same offset. */
+                bool is_other_try =
+                    e->batch_epoch >= 0 && header.partition_leader_epoch != e->batch_epoch;
+                w->visit(w->arg, e, parsed.records, is_durable && !is_other_try);
             }
         }
     }
