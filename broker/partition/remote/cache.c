@@ -104,6 +104,11 @@ static void unlist(struct item *item)
     item->list = NULL;
 }
 
+static bool is_same_partition(const struct item_name *a, const struct item_name *b)
+{
+    return a->partition == b->partition && uuid_equal(a->topic_id, b->topic_id);
+}
+
 /* The reader of the oldest unread chunk may have to load its metadata again. They must not wait
  * behind a chunk that waits for the memory of that one. */
 static bool leads_to_unread(const struct item *item)
@@ -111,8 +116,7 @@ static bool leads_to_unread(const struct item *item)
     const struct item *unread = TAILQ_FIRST(&item->cache->unread);
     if (item->kind == ITEM_CHUNK || unread == NULL) return false;
 
-    const struct item_name *a = &item->slots[0].name, *b = &unread->slots[0].name;
-    return a->partition == b->partition && uuid_equal(a->topic_id, b->topic_id);
+    return is_same_partition(&item->slots[0].name, &unread->slots[0].name);
 }
 
 static void enlist(struct item *item, enum item_state state, struct item_list *list)
@@ -386,12 +390,8 @@ static void expire(struct remote_cache *c)
     while ((item = TAILQ_FIRST(&c->spent)) != NULL &&
            (c->spent_bytes > c->limit_bytes / 8 || now_ms(c) - item->used_ms >= KEPT_MS))
         remote_cache_forget(item);
-    while ((item = TAILQ_FIRST(&c->indexes)) != NULL) {
-        bool is_full = c->index_bytes > c->limit_bytes / 8 &&
-                       c->index_count > INDEXES_PER_THREAD * (thread_count(c) + 1);
-        if (!is_full && now_ms(c) - item->used_ms < KEPT_MS) return;
+    while ((item = TAILQ_FIRST(&c->indexes)) != NULL && now_ms(c) - item->used_ms >= KEPT_MS)
         remote_cache_forget(item);
-    }
 }
 
 static uint64_t earlier_expiry(uint64_t time_ms, const struct item_list *list, uint64_t after_ms)
@@ -469,6 +469,35 @@ static void back_off(struct remote_cache *c, struct item *item)
     timers_set(&c->retries, &item->timer, now_ms(c) + pause_ms);
 }
 
+static bool has_running_request(const struct remote_cache *c, const struct item_name *name)
+{
+    for (const struct item *i = TAILQ_FIRST(&c->loading); i != NULL; i = TAILQ_NEXT(i, link)) {
+        if (is_same_partition(&i->slots[0].name, name)) return true;
+    }
+    return false;
+}
+
+static bool has_too_many_indexes(const struct remote_cache *c)
+{
+    return c->index_bytes > c->limit_bytes / 8 &&
+           c->index_count > INDEXES_PER_THREAD * (thread_count(c) + 1);
+}
+
+/* The waiting readers of the partition `woken` have used their metadata since `woken_ms`. They
+ * would request an evicted item again before all other requests, and so for ever. Another partition
+ * with a running request loses its unused metadata when that returns. */
+static void evict_indexes(struct remote_cache *c, const struct item_name *woken, uint64_t woken_ms)
+{
+    struct item *item = TAILQ_FIRST(&c->indexes);
+    while (item != NULL && item->used_ms < woken_ms && has_too_many_indexes(c)) {
+        struct item *next = TAILQ_NEXT(item, link);
+        const struct item_name *name = &item->slots[0].name;
+        if (is_same_partition(name, woken) || !has_running_request(c, name))
+            remote_cache_forget(item);
+        item = next;
+    }
+}
+
 void remote_cache_on_job(struct job *job)
 {
     struct item *item = (struct item *)(void *)job;
@@ -486,10 +515,11 @@ void remote_cache_on_job(struct job *job)
         item_free(item);
         return;
     }
+    uint64_t returned_ms = now_ms(c);
     if (job->rc == 0) {
         item->error = 0;
         item->bytes = item_memory(item);
-        item->used_ms = item->loaded_ms = now_ms(c);
+        item->used_ms = item->loaded_ms = returned_ms;
         enlist(item, ITEM_READY, ready_list_of(item));
         c->is_continuing = item->kind != ITEM_CHUNK;
     } else if (job->rc == -ERR_CORRUPT && item->slot_count > 1) {
@@ -499,6 +529,7 @@ void remote_cache_on_job(struct job *job)
     }
     wake_readers(c, name);
     c->is_continuing = false;
+    evict_indexes(c, &name, returned_ms);
 }
 
 /* ---- The cache ---- */

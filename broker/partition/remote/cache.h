@@ -8,7 +8,8 @@
  *                            +-- BACKING_OFF
  *
  *   (1) Chunks take at most three quarters of the memory, and the other items the rest. A chunk
- *       that is larger than that is loaded alone, and each running request keeps its metadata.
+ *       that is larger than that is loaded alone. The waiting readers of a partition keep their
+ *       metadata while it has a running request.
  *   (2) Read-ahead evicts only chunks that were read to their end or are idle. Needed chunks wait
  *       in order for memory, and evict one that was not read yet only if its reader is slower.
  *   (3) An item that is not ready is dropped when no reader has asked for it for ten seconds. A

@@ -19,19 +19,17 @@
 #include "proto/msg/data/offset_for_leader_epoch.h"
 #include "proto/msg/data/produce.h"
 #include "tests/sim/scenarios/broker_rig.h"
+#include "tests/sim/scenarios/remote/batches.h"
 #include "tests/sim/world/sim_s3.h"
 
-#define BATCH_RECORDS 3
 #define BLOCK_RECORDS 12
 #define OBJECT_RECORDS 120
 #define OBJECTS 20
 #define PAGE_OBJECTS 4
 #define PAGES 3
 #define END (OBJECTS * OBJECT_RECORDS) /* The tier end, and the local start. */
-#define BATCH_BYTES 240
 #define BLOCK_BYTES (BLOCK_RECORDS / BATCH_RECORDS * BATCH_BYTES)
 #define LOG_BYTES (END / BATCH_RECORDS * BATCH_BYTES)
-#define EPOCH_RECORDS 300
 #define LEADER_EPOCH 40
 #define NEWEST_MS 5000000
 #define NO_GAP (-1)
@@ -57,44 +55,6 @@ static struct remote_key data_keys[OBJECTS]; /* Of the partition that was filled
 static struct meta_tier tier;                /* ... and its metadata. */
 
 /* ---- The log ---- */
-
-/* They rise with noise. The largest ones are early, so that DeleteRecords removes them in turn. */
-static int64_t timestamp_of(int64_t offset)
-{
-    if (offset == 4 || offset == 1000) return 900000 - offset;
-    return offset == 1001 || offset == 1700 ? 800000 : 1000 + offset * 10 + offset * 7919 % 173;
-}
-
-/* The odd epochs have no records. */
-static int32_t epoch_of(int64_t offset)
-{
-    return 2 + 2 * (int32_t)(offset / EPOCH_RECORDS);
-}
-
-static struct slice add_batch(struct writer *log, int32_t partition, int64_t offset)
-{
-    uint8_t values[BATCH_RECORDS][64];
-    struct record_spec records[BATCH_RECORDS];
-    for (int i = 0; i < BATCH_RECORDS; i++) {
-        memset(values[i], (int)(partition + offset + i), sizeof values[i]);
-        records[i] = (struct record_spec){.value = slice_of(values[i], 50),
-                                          .timestamp_ms = timestamp_of(offset + i)};
-    }
-    struct batch_spec spec = batch_spec_of(records, BATCH_RECORDS);
-    spec.base_offset = offset;
-    spec.partition_leader_epoch = epoch_of(offset);
-    size_t at = log->size;
-    /* Timestamps take a varying space, which the values make up for. */
-    for (size_t size = 0; size < 64 && log->size - at != BATCH_BYTES; size++) {
-        log->size = at;
-        records[0].value.size = 50 + size / 3 % 7;
-        records[1].value.size = 50 + (size + 1) / 3 % 7;
-        records[2].value.size = 50 + (size + 2) / 3 % 7;
-        kafka_batch_build(&spec, log);
-    }
-    cr_assert_eq(log->size - at, BATCH_BYTES);
-    return slice_of(log->base + at, BATCH_BYTES);
-}
 
 static struct remote_key put(const struct manifest *m, enum object_kind kind, struct object_id id,
                              struct writer *bytes)
@@ -645,6 +605,35 @@ Test(remote, an_index_does_not_wait_for_the_memory_of_the_chunk_that_it_leads_to
     uint64_t began_ms = now_ms();
     (void)consume(RIG_PARTITIONS, BLOCK_BYTES, 0);
     cr_expect_lt(now_ms() - began_ms, 60000, "%llu", (unsigned long long)(now_ms() - began_ms));
+    end();
+}
+
+/* The oldest reader needs a page and an index. The others have theirs, which fill the cache, and
+ * wait behind it for their chunks. */
+Test(remote, waiting_readers_do_not_evict_the_metadata_of_each_other)
+{
+    cache_bytes = 24000;
+    reader_threads = 1; /* Six items of metadata stay. */
+    begin(1);
+    for (int32_t i = 0; i < 2; i++) fill(i, NO_GAP);
+    int64_t offsets[6] = {0};
+    for (int i = 1; i < 6; i++) {
+        int64_t base = (PAGES * PAGE_OBJECTS + i) * OBJECT_RECORDS;
+        cr_assert_gt(verify(fetch_at(base, BLOCK_BYTES), base), base);
+        offsets[i] = base + 5 * BLOCK_RECORDS;
+    }
+    s3.outage = OUTAGE_HANGS; /* Another partition has the thread until all readers wait. */
+    (void)fetch((struct fetch){(int64_t[]){-1, 0}, 2, BLOCK_BYTES, .wait_ms = 1});
+    s3.outage = OUTAGE_NONE;
+
+    uint32_t ids[6];
+    for (int i = 0; i < 6; i++) {
+        (void)rig_dial(&rig);
+        ids[i] = send_fetch((struct fetch){&offsets[i], 1, BLOCK_BYTES, .wait_ms = 5000});
+        rig_run_ms(&rig, 50);
+    }
+    for (int i = 0; i < 6; i++)
+        cr_expect_eq(rig_fetched_bytes(rig_fetch_answer(&rig, ids[i])), BLOCK_BYTES, "%d", i);
     end();
 }
 
