@@ -183,8 +183,10 @@ static char *describe_error(const struct copy *a, const struct copy *b, int rc)
 {
     char *why = malloc(WHY_SIZE);
     CHECK(why != NULL);
-    (void)snprintf(why, WHY_SIZE, "cannot compare the duplicate replicas %s and %s: %s", a->path,
-                   b->path, err_text(rc));
+    (void)snprintf(why, WHY_SIZE,
+                   "cannot compare the duplicate replicas %s and %s: %s. Stop this broker, and "
+                   "repair the files or move one directory out of log.dirs",
+                   a->path, b->path, err_text(rc));
     return why;
 }
 
