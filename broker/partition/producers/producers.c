@@ -52,7 +52,8 @@ static enum producers_verdict check_sequence(const struct producer *known,
     return PRODUCERS_OUT_OF_ORDER;
 }
 
-/* The producer was evicted, and its last batch is only in the bucket. A marker gave its epoch. */
+/* The producer was evicted, and its last batch is not loaded, or deleted. A marker gave its epoch.
+ */
 static bool has_unknown_sequence(const struct producers *p, const struct producer *known,
                                  const struct record_batch_header *batch)
 {

@@ -12,9 +12,8 @@
  *
  * Above a limit, the least recently used producers without an open transaction are evicted. Only
  * the approximate position of their last batch stays in memory. Appends need no more than that.
- * Before a leader validates a batch, it loads what is missing from the log (producer_lookup.h).
- * Nothing is loaded from the bucket, so a producer whose last batch is only there may use any
- * sequence. The leader searches the bucket only for the original of a possible duplicate.
+ * Before a leader validates a batch, it loads what is missing from the log or from the bucket
+ * (producer_lookup.h).
  *
  * The producer IDs in a mirrored log are another cluster's. So the state is cleared before the
  * first batch of promoted_epoch or later. That depends only on the log, and each replica and each
@@ -125,6 +124,9 @@ void producers_load(struct producers *p, const struct record_batch_header *batch
                     int32_t coordinator_epoch);
 void producers_end_load(struct producers *p, int64_t id, int64_t read_from);
 bool producers_is_loading(const struct producers *p, int64_t id);
+
+/* Returns whether the last batch of the producer's epoch is in memory. */
+bool producers_has_batches(const struct producers *p, int64_t id);
 
 /* Keeps a producer in memory, even if it is unknown so far. producers_restore() drops all pins. */
 void producers_pin(struct producers *p, int64_t id);

@@ -49,6 +49,12 @@ bool producers_is_loading(const struct producers *p, int64_t id)
     return known != NULL && known->is_loading;
 }
 
+bool producers_has_batches(const struct producers *p, int64_t id)
+{
+    const struct producer *known = producers_find(p, id);
+    return known != NULL && known->count > 0;
+}
+
 void producers_begin_load(struct producers *p, int64_t id)
 {
     struct producer *known = producers_begin_change(p, id);

@@ -20,6 +20,7 @@
 #define BROKER_PARTITION_REMOTE_CACHE_H
 
 #include "broker/partition/remote/item.h"
+#include "broker/partition/remote/remote.h"
 
 #define REMOTE_STREAMS_MAX 8
 
@@ -34,17 +35,16 @@ struct remote_stream {
 
 #define REMOTE_BATCH_SEARCHES_MAX 8
 
-/* The progress of remote_find_batch(). */
+/* The progress of remote_find_batch() or remote_find_last_batches(). */
 struct batch_search {
     int64_t producer_id;
-    int16_t producer_epoch;
+    int16_t producer_epoch; /* Of the batch at which it ends; -1: it reads all. */
     int32_t sequence;
+    int32_t last_offset_delta;
     int32_t leader_epoch;
-    int64_t offset;      /* Where it continues. */
-    int64_t span_offset; /* Where it began. */
-    bool is_below_span;  /* It has read the span, and reads the offsets before it. */
-    bool may_be_below;   /* The span may have a later batch of the producer. */
-    uint64_t used_ms;    /* 0: it is free. */
+    int64_t offset;           /* Where it continues. */
+    struct last_batches last; /* Below `offset`. */
+    uint64_t used_ms;         /* 0: it is free. */
 };
 
 /* Of a partition. */

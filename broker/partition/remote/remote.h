@@ -45,11 +45,22 @@ enum remote_result remote_find_time(struct partition *p, int64_t timestamp_ms,
 enum remote_result remote_find_newest(struct partition *p, int64_t known_ms,
                                       struct time_search *out);
 
-/* Finds the batch with the producer, epoch and sequences of `wanted`. If the producer has any
- * batches, its last one is in `span`. The result has a timestamp of at least timestamp_ms. The
- * partition keeps the progress for some time, so that a later request can continue. */
+struct last_batches {
+    bool has_data;
+    bool has_marker; /* After `data`. */
+    struct record_batch_header data, marker;
+    int32_t coordinator_epoch; /* Of `marker`. */
+};
+
+/* Finds the last batch and marker of the span's only producer. Both may be absent after REMOTE_OK.
+ * The partition keeps the progress for some time, so that a later request can continue. */
+enum remote_result remote_find_last_batches(struct partition *p, const struct span *span,
+                                            struct last_batches *out);
+
+/* Likewise, finds the batch with the producer, epoch and sequences of `wanted`. It ends at
+ * last_offset or before, and has a timestamp of at least timestamp_ms. */
 enum remote_result remote_find_batch(struct partition *p, const struct record_batch_header *wanted,
-                                     const struct span *span, int64_t timestamp_ms,
+                                     int64_t last_offset, int64_t timestamp_ms,
                                      struct record_batch_header *out);
 
 /* Notes the leader epochs below the local start in `out`, as far as the end of the epoch

@@ -87,7 +87,28 @@ static int64_t earliest_original_ms(const struct partition *p, const struct op *
     return time_ms > RETRIED_MS ? time_ms - RETRIED_MS : INT64_MIN;
 }
 
-/* Returns REMOTE_END if the batch is not in the bucket, or if the producer's state decides that. */
+/* Reads the last batch of an evicted producer. Returns REMOTE_OK if nothing more is needed. */
+static enum remote_result load_remote(struct partition *p, const struct record_batch_header *h)
+{
+    int64_t id = h->producer_id;
+    struct span span;
+    while (!producers_has_batches(&p->producers, id) &&
+           producers_must_load(&p->producers, h, partition_log_start(p), &span)) {
+        if (producers_is_loading(&p->producers, id)) return REMOTE_WAIT;
+
+        struct last_batches last;
+        enum remote_result result = remote_find_last_batches(p, &span, &last);
+        if (result != REMOTE_OK) return result;
+        producers_begin_load(&p->producers, id);
+        if (last.has_marker) producers_load(&p->producers, &last.marker, last.coordinator_epoch);
+        if (last.has_data) producers_load(&p->producers, &last.data, -1);
+        int64_t read_from = last.has_data ? last.data.base_offset : span.first_offset;
+        producers_end_load(&p->producers, id, read_from);
+    }
+    return REMOTE_OK;
+}
+
+/* Returns REMOTE_END if the producer's state decides about the batch. */
 static enum remote_result find_original(struct partition *p, const struct op *op,
                                         const struct record_batch_header *h,
                                         struct record_batch_header *original)
@@ -97,12 +118,17 @@ static enum remote_result find_original(struct partition *p, const struct op *op
         return REMOTE_END;
     if (spans_find(&p->producers.evicted, h->producer_id) == NULL) return REMOTE_END;
 
+    /* A first batch follows no other. If it is also newer than the bucket, it repeats none. */
+    int64_t time_ms = earliest_original_ms(p, op, h);
+    if (h->base_sequence == 0 && partition_remote_max_timestamp(p) < time_ms) return REMOTE_END;
+    enum remote_result result = load_remote(p, h);
+    if (result != REMOTE_OK) return result;
+
     struct span span;
     struct producer_batch found;
-    enum producers_verdict verdict = producers_check(&p->producers, h, &found);
-    if (verdict != PRODUCERS_NEXT && verdict != PRODUCERS_OUT_OF_ORDER) return REMOTE_END;
+    if (producers_check(&p->producers, h, &found) != PRODUCERS_OUT_OF_ORDER) return REMOTE_END;
     if (!producers_must_load(&p->producers, h, start, &span)) return REMOTE_END;
-    return remote_find_batch(p, h, &span, earliest_original_ms(p, op, h), original);
+    return remote_find_batch(p, h, span.last_offset, time_ms, original);
 }
 
 /* Records in the bucket are committed. */
@@ -159,7 +185,7 @@ bool producer_lookup_takes(struct partition *p, struct op *op, bool is_first)
     case REMOTE_WAIT: return hold(p, op);
     case REMOTE_OK: finish_duplicate(p, op, &original); return true;
     case REMOTE_FAILED:
-        op->produce.why = "the bucket cannot be read, and may have this batch already";
+        op->produce.why = "the bucket cannot be read, and may have earlier batches of the producer";
         waiters_note_refusal(p, op);
         op_refuse(p->host, op, KAFKA_KAFKA_STORAGE_ERROR);
         return true;

@@ -2,9 +2,10 @@
  * the log. That is needed after its eviction, and for a duplicate that is older than the one batch
  * in a snapshot (producers.h). Other producers do not wait.
  *
- * If the missing batches are only in the bucket, the leader searches there for the original of the
- * batch. A client's retry has the timestamps of its original, so newer records do not wait for the
- * store. A broker builds its dead letters again with a new time, so they always wait.
+ * If the missing batches are only in the bucket, the leader loads the last one from there. For an
+ * earlier sequence, it then searches for the original. A client's retry has the timestamps of its
+ * original, so that search skips older objects, and a new producer does not wait for the store.
+ * A broker builds its dead letters again with a new time, so nothing is skipped for them.
  *
  * produce.c calls it, on the shard that owns the partition. A producer is loading exactly while one
  * search for it runs. A truncation ends both, and fails the ops.

@@ -147,12 +147,21 @@ Test(evicted_retries, nor_are_dead_letters_that_a_broker_builds_again_with_a_new
     cluster_rig_close(&rig);
 }
 
-Test(evicted_retries, new_records_need_no_store)
+Test(evicted_retries, a_batch_does_not_overtake_one_that_is_missing)
+{
+    open_with("message.timestamp.type=CreateTime", 0);
+    cr_expect_eq(added_by(0, BATCHES + 1, wall_ms()), -KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    cr_expect_eq(added_by(0, BATCHES, wall_ms()), 1);
+    cr_expect_eq(added_by(0, BATCHES + 1, wall_ms()), 1);
+    cr_expect_eq(added_by(1, 7, wall_ms()), 1, "an unknown producer among the evicted ones");
+    cluster_rig_close(&rig);
+}
+
+Test(evicted_retries, new_producers_need_no_store)
 {
     open_with("message.timestamp.type=CreateTime", 0);
     rig.cluster.s3.outage = OUTAGE_HANGS;
     for (int64_t id = 1; id < 2 * PRODUCERS; id += 2) cr_expect_eq(added_by(id, 0, wall_ms()), 1);
-    cr_expect_eq(added_by(0, BATCHES, wall_ms()), 1, "an idle producer returns");
     rig.cluster.s3.outage = OUTAGE_NONE;
     cluster_rig_close(&rig);
 }
