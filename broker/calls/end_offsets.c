@@ -183,7 +183,7 @@ static void attempt(struct broker_call *call)
         partitions[partition_count++] = (struct list_offsets_request_partition){
             .partition_index = w->partition,
             .current_leader_epoch = epoch_of(c->ends, w),
-            .timestamp = c->ends->wants_starts ? LIST_OFFSETS_EARLIEST : LIST_OFFSETS_LATEST,
+            .timestamp = c->ends->wants_starts ? LIST_OFFSETS_EARLIEST_LOCAL : LIST_OFFSETS_LATEST,
         };
         if (w->topic->lags == NULL) continue;
 
@@ -253,7 +253,7 @@ static void assign_topic(struct end_offsets *ends, struct topic_ends *t)
 static void start_calls(struct end_offsets *ends)
 {
     static const struct call_ops ops = {.api_key = KAFKA_API_LIST_OFFSETS,
-                                        .version = 6,
+                                        .version = 8,
                                         .attempt = attempt,
                                         .on_response = on_response,
                                         .arena_bytes = RESPONSE_ARENA_BYTES};

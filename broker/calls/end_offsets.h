@@ -17,7 +17,7 @@ struct topic_ends {
     UT_hash_handle hh;
     uint32_t count;
     struct partition_lags *lags; /* By partition; NULL: none is wanted. */
-    int64_t offsets[]; /* By partition; -1: unknown. */
+    int64_t offsets[];           /* By partition; -1: unknown. */
 };
 
 /* Zeroed except for `calls`, `wants_starts` and `checks_epochs` is empty. */
@@ -29,8 +29,8 @@ struct end_offsets {
     uint32_t pending_count;        /* Leaders that have not answered everything. */
     bool is_started;
     uint64_t reads_until_ms; /* Later requests let the leaders count only from memory. */
-    bool wants_starts;      /* It asks for the log start offsets instead. */
-    bool checks_epochs;     /* Only the leader of the epoch in this shard's image answers. */
+    bool wants_starts;       /* It asks for the local start offsets instead. */
+    bool checks_epochs;      /* Only the leader of the epoch in this shard's image answers. */
 };
 
 enum end_offsets_state { END_OFFSETS_BUSY, END_OFFSETS_WAITING, END_OFFSETS_DONE };

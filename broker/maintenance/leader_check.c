@@ -7,7 +7,7 @@
 
 void leader_check_init(struct leader_check *c, struct shard *s)
 {
-    /* A leader tells its log start offset also while its high watermark is unknown (KIP-207). */
+    /* A leader tells its local start also while its high watermark is unknown (KIP-207). */
     *c = (struct leader_check){
         .ends = {.calls = &s->calls, .wants_starts = true, .checks_epochs = true}};
 }
@@ -30,10 +30,15 @@ bool leader_check_step(struct leader_check *c)
     return end_offsets_step(&c->ends, STEP_PARTITIONS) == END_OFFSETS_DONE;
 }
 
-bool leader_check_has_answer(const struct leader_check *c, struct partition_key key)
+int64_t leader_check_local_start(const struct leader_check *c, struct partition_key key)
 {
     const struct topic_ends *t = end_offsets_find(&c->ends, key.topic_id);
-    return t != NULL && (uint32_t)key.partition < t->count && t->offsets[key.partition] >= 0;
+    return t != NULL && (uint32_t)key.partition < t->count ? t->offsets[key.partition] : -1;
+}
+
+bool leader_check_has_answer(const struct leader_check *c, struct partition_key key)
+{
+    return leader_check_local_start(c, key) >= 0;
 }
 
 void leader_check_end(struct leader_check *c)

@@ -36,6 +36,8 @@ void leader_check_want(struct leader_check *c, struct partition_key key);
 /* Returns true when all leaders of a round have answered or failed. */
 bool leader_check_step(struct leader_check *c);
 bool leader_check_has_answer(const struct leader_check *c, struct partition_key key);
+/* Returns the answer: the first offset on the leader's disk. -1: there is none. */
+int64_t leader_check_local_start(const struct leader_check *c, struct partition_key key);
 void leader_check_end(struct leader_check *c); /* In any state. */
 
 /* Returns the time of the next step, or of the next round if there is none. */

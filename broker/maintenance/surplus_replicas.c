@@ -8,8 +8,11 @@
 #include "broker/partition/storage/removal.h"
 #include "broker/partition/storage/space.h"
 #include "broker/quarantine/rules.h"
+#include "broker/tier/bucket.h"
+#include "broker/tier/recovery/object_check.h"
 #include "common/base/check.h"
 #include "common/base/grow.h"
+#include "common/base/min_max.h"
 #include "common/base/zeroed.h"
 #include "journal/format/statement.h"
 #include "proto/config/topic_configs.h"
@@ -20,14 +23,25 @@
 #define TICK_MS 250u
 #define TICK_US_EACH 50u
 #define NO_ANSWER (-1)
+#define SEARCH_PAUSE_MS 2000u
+#define BUCKET_DOUBT "it has records that the bucket lacks"
 
 enum step { STEP_INSPECT, STEP_WAIT, STEP_KEEP, STEP_DOOM, STEP_REMOVE };
+
+/* The searches of the bucket for the records of a log. */
+struct search {
+    bool has_found_all; /* It lasts only until the leader fails to answer. */
+    uint64_t due_ms;
+    uint64_t missed_ms;         /* When the last one has found a gap; 0: it has not. */
+    struct object_id missed_in; /* The manifest with that gap. */
+    uint32_t miss_count;        /* Of consecutive manifests that were read and had one. */
+};
 
 struct surplus {
     struct quarantine_entry log; /* Its place and, after the inspection, its description. */
     struct dir_entry *entry;     /* NULL: it is leaving. */
     struct partition_key key;
-    struct holes holes; /* After the inspection. */
+    struct holes holes;     /* After the inspection. */
     struct kept_range kept; /* journal_kept(), if the log was open in this run. */
     enum step step;
     bool is_from_start;
@@ -36,7 +50,10 @@ struct surplus {
     int32_t leader_epoch; /* Of the partition at the start. Restored epochs grow again. */
     int32_t asked_epoch;  /* The partition epoch when its leader was asked, */
     int32_t answer_epoch; /* and when that has answered. */
+    uint64_t answer_ms;
+    int64_t leader_start; /* The local one, by that answer. */
     uint64_t held_until_ms;
+    struct search search;
     TAILQ_ENTRY(surplus) link;
     UT_hash_handle hh; /* By `entry`, if there is one. */
 };
@@ -50,6 +67,10 @@ struct surplus_replicas {
     struct surplus *found; /* uthash */
     uint64_t tick_due_ms;
     struct leader_check check;
+
+    struct tier_request request; /* While it is active, it owns `objects`. */
+    struct object_check objects;
+    struct surplus *searched; /* Of the request; NULL: it is forgotten. */
 
     /* The job uses only these. */
     enum step step;
@@ -117,6 +138,7 @@ static struct surplus *add(struct shard *s, uint32_t dir, const char *name, stru
 static void free_surplus(struct surplus_replicas *all, struct surplus *x)
 {
     if (x == all->current) all->current = NULL;
+    if (x == all->searched) all->searched = NULL;
     if (x->entry != NULL) HASH_DEL(all->found, x);
     TAILQ_REMOVE(&all->all, x, link);
     all->count--;
@@ -137,12 +159,93 @@ static void set_step(struct surplus_replicas *all, struct surplus *x, enum step 
     if (step != STEP_WAIT) TAILQ_INSERT_HEAD(&all->all, x, link);
 }
 
-/* ---- Deciding ---- */
-
 static const struct meta_partition *state_of(const struct shard *s, const struct surplus *x)
 {
     return meta_partition_find(&s->image, x->key.topic_id, x->key.partition);
 }
+
+/* ---- Searching the bucket ---- */
+
+static int64_t end_of(const struct label *l)
+{
+    return l->is_corrupt ? INT64_MAX : l->end_offset;
+}
+
+static bool awaits_bucket(const struct shard *s, const struct surplus *x,
+                          const struct meta_partition *p)
+{
+    const struct label *l = &x->log.label;
+    if (x->search.has_found_all || l->size_bytes == 0) return false;
+    return removal_relies_on_bucket(&s->host, p) &&
+           higher(l->first_offset, p->tier->start) < lower(end_of(l), p->tier->end);
+}
+
+/* Returns whether the log has records between the tier end and the leader's local start. Lost
+ * metadata leave such a gap, and so does an image that lags. */
+static bool fills_last_gap(const struct shard *s, const struct surplus *x,
+                           const struct meta_partition *p)
+{
+    const struct label *l = &x->log.label;
+    if (x->answer_epoch != p->partition_epoch || l->size_bytes == 0) return false;
+    return removal_relies_on_bucket(&s->host, p) &&
+           higher(l->first_offset, p->tier->end) < lower(end_of(l), x->leader_start);
+}
+
+/* The objects of a replaced manifest may be garbage, and the image may not show that yet. */
+static bool is_missed(const struct shard *s, const struct surplus *x,
+                      const struct meta_partition *p)
+{
+    const struct search *search = &x->search;
+    if (fills_last_gap(s, x, p)) return tier_image_is_later(&s->host, x->answer_ms);
+    if (search->missed_ms == 0 || !awaits_bucket(s, x, p)) return false;
+    if (!tier_image_is_later(&s->host, search->missed_ms)) return false;
+    return object_id_compare(p->tier->manifest, search->missed_in) == 0 ||
+           search->miss_count > OBJECT_CHECK_OUTDATED_MAX;
+}
+
+static int run_search(struct tier_request *r)
+{
+    struct shard *s = r->owner;
+    return object_check_run(&s->surplus->objects, &r->call);
+}
+
+static void on_searched(struct tier_request *r, int rc)
+{
+    struct shard *s = r->owner;
+    struct surplus_replicas *all = s->surplus;
+    const struct object_check *c = &all->objects;
+    if (all->searched != NULL) {
+        struct search *search = &all->searched->search;
+        search->due_ms = env_now_ms(s->env) + SEARCH_PAUSE_MS;
+        if (rc == 0 && c->inventory.gap_count == 0) {
+            *search = (struct search){.has_found_all = true, .due_ms = search->due_ms};
+        } else if (rc == 0) {
+            search->missed_ms = env_now_ms(s->env);
+            search->missed_in = c->committed.manifest;
+            search->miss_count += !c->is_manifest_lost;
+        }
+    }
+    object_check_close(&all->objects);
+    all->searched = NULL;
+    if (rc == 0) all->tick_due_ms = 0;
+}
+
+static void maybe_search(struct shard *s, struct surplus *x, const struct meta_partition *p)
+{
+    struct surplus_replicas *all = s->surplus;
+    if (all->request.is_active || s->image.bucket_id == 0) return;
+    if (env_now_ms(s->env) < x->search.due_ms) return;
+    if (x->search.missed_ms != 0 && !tier_image_is_later(&s->host, x->search.missed_ms)) return;
+
+    struct inventory *range = &all->objects.inventory;
+    object_check_begin(&all->objects, &s->host, x->key, p->tier);
+    range->from = higher(range->from, x->log.label.first_offset);
+    range->to = lower(range->to, end_of(&x->log.label));
+    all->searched = x;
+    tier_request_start(&s->host, &all->request, s, run_search, on_searched);
+}
+
+/* ---- Deciding ---- */
 
 static bool awaits_copy(const struct shard *s, const struct meta_partition *p)
 {
@@ -156,7 +259,7 @@ static bool is_in_checkpoint(const struct shard *s, const struct surplus *x)
     return x->entry != NULL && !c->is_stale_removed && c->entries != NULL;
 }
 
-/* Returns whether only the leader's answer is missing, or nothing. */
+/* Returns whether at most the search and the leader's answer are missing. */
 static bool is_over(const struct shard *s, const struct surplus *x, const struct meta_partition *p)
 {
     if (p == NULL || x->stays || p->leader == META_NOBODY) return false;
@@ -181,9 +284,11 @@ static enum step decide(const struct shard *s, struct surplus *x)
     if (x->entry != NULL && id_set_has(&p->replicas, s->options->id)) return STEP_WAIT;
     if (x->doubt == NULL && meta_holes_may_fill(p, &x->holes, l->first_offset, l->end_offset))
         x->doubt = META_HOLES_DOUBT;
+    if (x->doubt == NULL && is_missed(s, x, p)) x->doubt = BUCKET_DOUBT;
     if (x->doubt != NULL) return STEP_KEEP;
     if (CANARY(surplus_removed_early) && x->entry != NULL && !x->stays) return STEP_DOOM;
     if (x->entry == NULL && l->size_bytes == 0) return STEP_DOOM;
+    if (awaits_bucket(s, x, p) || fills_last_gap(s, x, p)) return STEP_WAIT;
     return is_over(s, x, p) && x->answer_epoch == p->partition_epoch ? STEP_DOOM : STEP_WAIT;
 }
 
@@ -198,21 +303,36 @@ static void tick(struct shard *s)
 
         enum step step = decide(s, x);
         if (step != STEP_WAIT) set_step(all, x, step);
-        if (step != STEP_WAIT || !may_ask || !is_over(s, x, p)) continue;
-        if (x->answer_epoch == p->partition_epoch) continue;
+        if (step != STEP_WAIT) continue;
+        if (!is_over(s, x, p)) {
+            x->search.has_found_all = false;
+            continue;
+        }
+        if (awaits_bucket(s, x, p)) {
+            x->answer_epoch = NO_ANSWER; /* The search may take long. */
+            maybe_search(s, x, p);
+            continue;
+        }
+        if (!may_ask || x->answer_epoch == p->partition_epoch) continue;
         x->asked_epoch = p->partition_epoch;
         leader_check_want(&all->check, x->key);
     }
     all->tick_due_ms = env_now_ms(s->env) + TICK_MS + (uint64_t)all->count * TICK_US_EACH / 1000;
 }
 
-static void on_answers(struct surplus_replicas *all)
+static void on_answers(struct surplus_replicas *all, uint64_t now_ms)
 {
     struct surplus *x;
     TAILQ_FOREACH(x, &all->all, link)
     {
-        if (x->asked_epoch != NO_ANSWER && leader_check_has_answer(&all->check, x->key))
+        if (x->asked_epoch == NO_ANSWER) continue;
+        if (leader_check_has_answer(&all->check, x->key)) {
             x->answer_epoch = x->asked_epoch;
+            x->answer_ms = now_ms;
+            x->leader_start = leader_check_local_start(&all->check, x->key);
+        } else {
+            x->search.has_found_all = false;
+        }
         x->asked_epoch = NO_ANSWER;
     }
     leader_check_end(&all->check);
@@ -271,7 +391,7 @@ uint64_t surplus_replicas_turn(struct shard *s)
     }
     if (env_now_ms(s->env) >= all->tick_due_ms) tick(s);
     if (leader_check_step(&all->check)) {
-        on_answers(all);
+        on_answers(all, env_now_ms(s->env));
         tick(s);
     }
     submit_next(s);
@@ -479,6 +599,7 @@ void surplus_replicas_close(struct shard *s)
     if (s->surplus == NULL) return;
     while (!TAILQ_EMPTY(&s->surplus->all)) free_surplus(s->surplus, TAILQ_FIRST(&s->surplus->all));
     leader_check_close(&s->surplus->check);
+    object_check_close(&s->surplus->objects);
     free(s->surplus);
     s->surplus = NULL;
 }

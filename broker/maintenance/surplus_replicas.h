@@ -10,6 +10,11 @@
  * A log is removed when the leader of its partition has answered (leader_check.h). One from before
  * the start also waits until all replicas are in sync. A log goes to the quarantine as soon as the
  * replicas may lack its records; until then it is no entry. A shard runs one job at a time.
+ *
+ * The replicas of a tiered partition need not have what the manifest lists. So the bucket is
+ * searched for those records of the log before the leader is asked. If it lacks some, or if its end
+ * is below the leader's local start and the log has records in between, the log goes to the
+ * quarantine. While the store does not respond, the log waits.
  */
 #ifndef BROKER_MAINTENANCE_SURPLUS_REPLICAS_H
 #define BROKER_MAINTENANCE_SURPLUS_REPLICAS_H

@@ -102,13 +102,18 @@ struct remote_dir tier_bucket_dir(const struct partition_host *host)
     return layout_cluster(host->image->cluster_id, host->image->bucket_id);
 }
 
+struct remote_dir tier_key_dir(const struct partition_host *host, struct partition_key key)
+{
+    const struct meta_topic *topic = meta_topic_by_id(host->image, key.topic_id);
+    CHECK(topic != NULL);
+    struct remote_dir cluster = tier_bucket_dir(host);
+    struct remote_dir dir = layout_topic(&cluster, topic->id, topic->created_index);
+    return layout_partition(&dir, key.partition);
+}
+
 struct remote_dir tier_partition_dir(const struct partition *p)
 {
-    const struct meta_topic *topic = meta_topic_by_id(p->host->image, p->key.topic_id);
-    CHECK(topic != NULL);
-    struct remote_dir cluster = tier_bucket_dir(p->host);
-    struct remote_dir dir = layout_topic(&cluster, topic->id, topic->created_index);
-    return layout_partition(&dir, p->key.partition);
+    return tier_key_dir(p->host, p->key);
 }
 
 bool tier_bucket_is_ready(struct partition_host *host)

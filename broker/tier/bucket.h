@@ -59,6 +59,7 @@ bool tier_image_is_later(const struct partition_host *host, uint64_t since_ms);
 /* The metadata must have a bucket ID. */
 struct remote_dir tier_bucket_dir(const struct partition_host *host);
 struct remote_dir tier_partition_dir(const struct partition *p);
+struct remote_dir tier_key_dir(const struct partition_host *host, struct partition_key key);
 
 /* In a job: reads the sentinel of the cluster's directory `dir`. */
 MUST_USE int tier_bucket_read_marker(struct store_call *call, const struct remote_dir *dir);

@@ -147,8 +147,10 @@ static bool awaits_start(const struct partition *p, const struct op *op)
     if (start == p->tier.committed->start || !is_of_consumer(op)) return false;
 
     if (op->group->kind == OP_FETCH) return op->fetch.offset < start;
-    return op->group->kind == OP_LIST_OFFSETS &&
-           (op->list.timestamp_ms == LIST_OFFSETS_EARLIEST || op->list.timestamp_ms >= 0);
+    if (op->group->kind != OP_LIST_OFFSETS) return false;
+
+    int64_t wanted = op->list.timestamp_ms;
+    return wanted == LIST_OFFSETS_EARLIEST || wanted == LIST_OFFSETS_EARLIEST_LOCAL || wanted >= 0;
 }
 
 int16_t reads_check(const struct partition *p, const struct op *op)

@@ -62,6 +62,11 @@ void removal_on_late_metadata(struct partition *p)
     if (!id_set_has(&state->replicas, p->host->options->id)) p->deletion.hold_ms = ANSWER_HOLD_MS;
 }
 
+bool removal_relies_on_bucket(const struct partition_host *host, const struct meta_partition *state)
+{
+    return state->tier != NULL && !state->tier->is_copy && host->tier.uploads != NULL;
+}
+
 void removal_decide(struct partition *p)
 {
     CHECK(p->deletion.is_requested);
@@ -85,7 +90,9 @@ void removal_decide(struct partition *p)
     d->hold_ms = hold_ms(p, state);
     if (d->hold_ms < REMOVAL_SYNC_HOLD_MS && has_synced_in_move(p))
         d->hold_ms = REMOVAL_SYNC_HOLD_MS;
-    if (d->doubt != NULL || d->hold_ms > 0 || state->leader == META_NOBODY) set_aside(p);
+    bool must_wait =
+        d->hold_ms > 0 || state->leader == META_NOBODY || removal_relies_on_bucket(p->host, state);
+    if (d->doubt != NULL || must_wait) set_aside(p);
 }
 
 enum proof_kind removal_proof(const struct partition *p)

@@ -4,6 +4,7 @@
  *   its topic is gone              it is removed
  *   its records are elsewhere      it is removed
  *   they are not durable there yet it is leaving (maintenance/surplus_replicas.h)
+ *   its partition is tiered        it is leaving, too
  *   that is in doubt               it goes to the quarantine
  *
  * The partition calls this module on the thread of its shard.
@@ -21,6 +22,11 @@
  * READY, the second for one that has failed. */
 void removal_decide(struct partition *p);
 void removal_decide_failed(struct partition *p);
+
+/* Returns whether the other replicas may have left records to the bucket. A log is then removed
+ * only after a check. */
+bool removal_relies_on_bucket(const struct partition_host *host,
+                              const struct meta_partition *state);
 
 /* Returns why a log that is neither kept nor set aside may be deleted. */
 enum proof_kind removal_proof(const struct partition *p);

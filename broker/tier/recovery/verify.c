@@ -6,13 +6,12 @@
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/storage/retention.h"
 #include "broker/tier/bucket.h"
+#include "broker/tier/recovery/object_check.h"
 #include "common/base/zeroed.h"
 #include "common/log_bursts.h"
-#include "journal/remote/load.h"
 
 #define RUNNING_MAX 2u /* Of a shard. The other threads are left to the uploads. */
 #define REPEAT_MIN_MS 1000u
-#define OUTDATED_MAX 2u /* A result counts after this many checks of replaced manifests. */
 
 enum scope { SCOPE_REMOVAL, SCOPE_ALL, SCOPE_COUNT };
 
@@ -37,14 +36,7 @@ struct tier_verify {
     /* An active request owns these. */
     struct tier_request request;
     enum scope scope;
-    struct meta_tier committed;
-    struct remote_dir cluster_dir;
-    struct remote_dir dir;
-    struct manifest manifest;
-    bool has_manifest;
-    bool is_manifest_lost;
-    char why[STORE_CAUSE_SIZE]; /* Of that loss. */
-    struct inventory inventory;
+    struct object_check check;
 };
 
 struct tier_verifies {
@@ -57,30 +49,10 @@ struct tier_verifies {
 
 /* ---- In a job ---- */
 
-static int load_manifest(struct tier_verify *v, struct store_call *c)
-{
-    const struct meta_tier *t = &v->committed;
-    int rc = t->manifest_size > 0 ? remote_load_manifest(c, v->dir.text, t, &v->manifest) : 0;
-    v->is_manifest_lost = rc == -ERR_ABSENT || rc == -ERR_CORRUPT;
-    if (rc != 0 && !v->is_manifest_lost) return rc;
-
-    if (v->is_manifest_lost) {
-        memcpy(v->why, c->cause, sizeof v->why);
-        v->manifest = (struct manifest){.dir = v->dir, .start = t->start, .end = t->end};
-    }
-    v->has_manifest = true;
-    return 0;
-}
-
 static int run(struct tier_request *r)
 {
     struct tier_verify *v = r->owner;
-    int rc = v->has_manifest ? 0 : load_manifest(v, &r->call);
-    if (rc == 0) rc = inventory_run(&v->inventory, &r->call);
-    if (rc != 0 || v->inventory.gap_count == 0) return rc;
-
-    /* Rule 1. An unmounted file system lacks every object, but none is lost. */
-    return tier_bucket_read_marker(&r->call, &v->cluster_dir);
+    return object_check_run(&v->check, &r->call);
 }
 
 /* ---- Beginning and end ---- */
@@ -153,17 +125,10 @@ static void detach(struct tier_verify *v)
     v->partition = NULL;
 }
 
-static void close_check(struct tier_verify *v)
-{
-    inventory_close(&v->inventory);
-    manifest_close(&v->manifest);
-    v->has_manifest = false;
-}
-
 static void destroy(struct tier_verify *v)
 {
     detach(v);
-    close_check(v);
+    object_check_close(&v->check);
     LIST_REMOVE(v, link);
     free(v);
 }
@@ -203,7 +168,8 @@ static void update(struct tier_verify *v)
 
 static bool is_outdated(const struct tier_verify *v)
 {
-    return object_id_compare(v->partition->tier.committed->manifest, v->committed.manifest) != 0;
+    return object_id_compare(v->partition->tier.committed->manifest, v->check.committed.manifest) !=
+           0;
 }
 
 /* Rule 2. */
@@ -225,9 +191,9 @@ static void plan_repair(struct tier_verify *v, const struct inventory_gap *local
     struct tier_upload *u = p->tier.upload;
     if (!may_upload(p) || now_of(v) < v->repair_due_ms) return;
 
-    if (v->is_manifest_lost) {
+    if (v->check.is_manifest_lost) {
         u->needs_manifest = true;
-    } else if (v->committed.is_copy) {
+    } else if (v->check.committed.is_copy) {
         u->has_old_values = true; /* The whole copy is replaced. */
     } else if (local != NULL) {
         v->repair = *local;
@@ -266,7 +232,7 @@ static void take_last_gap(struct tier_verify *v)
     if (missing->offset_count == 0) {
         missing->from = from;
         (void)snprintf(missing->cause, sizeof missing->cause,
-                       "the manifest in %s lists no object for them", v->dir.text);
+                       "the manifest in %s lists no object for them", v->check.dir.text);
     }
     missing->end = local_start;
     missing->offset_count += local_start - from;
@@ -279,8 +245,8 @@ static void take_gaps(struct tier_verify *v)
     struct tier_missing *missing = &v->missing[v->scope];
     int64_t start = p->tier.committed->start, local_start = journal_start(p->journal);
     const struct inventory_gap *repairable = NULL;
-    for (uint32_t i = 0; i < v->inventory.gap_count; i++) {
-        const struct inventory_gap *gap = &v->inventory.gaps[i];
+    for (uint32_t i = 0; i < v->check.inventory.gap_count; i++) {
+        const struct inventory_gap *gap = &v->check.inventory.gaps[i];
         int64_t from = gap->entry.base_offset > start ? gap->entry.base_offset : start;
         if (gap->entry.end_offset <= from) continue;
 
@@ -294,7 +260,7 @@ static void take_gaps(struct tier_verify *v)
     }
     if (missing->offset_count == 0) return;
 
-    memcpy(missing->cause, v->is_manifest_lost ? v->why : v->inventory.cause,
+    memcpy(missing->cause, v->check.is_manifest_lost ? v->check.why : v->check.inventory.cause,
            sizeof missing->cause);
     v->due_ms[v->scope] = repeat_due_ms(v);
     v->is_repairing |= may_be_superseded(p);
@@ -313,7 +279,7 @@ static void take_result(struct tier_verify *v)
     if (v->scope != SCOPE_REMOVAL) return;
 
     int64_t missing_from = v->local_missing[SCOPE_REMOVAL];
-    removal->verified_end = missing_from >= 0 ? missing_from : v->inventory.to;
+    removal->verified_end = missing_from >= 0 ? missing_from : v->check.inventory.to;
     removal->wanted_ms = now_of(v);
     /* Retention may have asked for more meanwhile. */
     if (missing_from < 0) v->due_ms[SCOPE_REMOVAL] = now_of(v);
@@ -348,8 +314,8 @@ static void on_checked(struct tier_request *r, int rc)
     } else if (rc != 0) {
         v->due_ms[SCOPE_REMOVAL] =
             now_of(v) + tier_backoff_ms(v->host->tier.uploads, v->failure_count);
-    } else if (v->inventory.gap_count > 0 && is_outdated(v) &&
-               (v->is_manifest_lost || v->outdated_count++ < OUTDATED_MAX)) {
+    } else if (v->check.inventory.gap_count > 0 && is_outdated(v) &&
+               (v->check.is_manifest_lost || v->outdated_count++ < OBJECT_CHECK_OUTDATED_MAX)) {
         v->due_ms[v->scope] = now_of(v); /* Those objects may have become garbage. */
     } else {
         v->outdated_count = 0;
@@ -357,7 +323,7 @@ static void on_checked(struct tier_request *r, int rc)
         extend_resets(v->host->tier.verifies, now_of(v));
     }
     if (v->is_asked_again) make_pending(v);
-    close_check(v);
+    object_check_close(&v->check);
     update(v);
     p->host->health_changed |= p->holes != NULL; /* The bucket may lack a hole, too. */
     retention_on_tier(p);
@@ -369,18 +335,12 @@ static void start(struct tier_verify *v, enum scope scope)
     CHECK(is_wanted(p, scope));
 
     v->scope = scope;
-    v->committed = *p->tier.committed;
-    v->cluster_dir = tier_bucket_dir(v->host);
-    v->dir = tier_partition_dir(p);
-    v->inventory = (struct inventory){.manifest = &v->manifest,
-                                      .from = v->committed.start,
-                                      .to = v->committed.end,
-                                      .lists = scope == SCOPE_ALL};
+    object_check_begin(&v->check, v->host, p->key, p->tier.committed);
     if (scope == SCOPE_REMOVAL) {
-        if (journal_start(p->journal) > v->inventory.from)
-            v->inventory.from = journal_start(p->journal);
-        v->inventory.to = p->tier.removal.wanted_end;
-        v->inventory.lists = p->tier.removal.reset_end != 0; /* It concerns the whole log. */
+        if (journal_start(p->journal) > v->check.inventory.from)
+            v->check.inventory.from = journal_start(p->journal);
+        v->check.inventory.to = p->tier.removal.wanted_end;
+        v->check.inventory.lists = p->tier.removal.reset_end != 0; /* It concerns the whole log. */
     }
     v->host->tier.verifies->running_count++;
     tier_request_start(v->host, &v->request, v, run, on_checked);

@@ -8,6 +8,7 @@
 #include "journal/remote/backup.h"
 #include "proto/meta/meta_history.h"
 #include "proto/msg/admin/restore_backup.h"
+#include "proto/msg/cluster/alter_partition_reassignments.h"
 #include "proto/msg/cluster/elect_leaders.h"
 #include "tests/sim/scenarios/removal/quarantined.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
@@ -197,6 +198,119 @@ Test(upload_checks, a_follower_that_begins_again_saves_nothing_while_its_checks_
     for (int32_t i = 0; i < PARTITIONS; i++)
         cr_assert_eq(cluster_rig_partition(r, i)->replica.isr.count, 2);
     cr_expect_eq(quarantined_in(fs, CLUSTER_LOG_DIR, ".log").entry_count, 0);
+}
+
+/* ---- Replicas that are moved away ---- */
+
+/* Only the follower has the offsets below 50 on its disk. */
+static void leave_follower_with_more(void)
+{
+    open_uploaded(2, ENABLE " min.insync.replicas=1");
+    sim_node_kill(r->cluster.brokers[1].node);
+    cluster_rig_run_ms(r, 3000);
+    upload_rig_set(r, LOCAL);
+    cluster_rig_run_ms(r, 5 * UPLOAD_CHECK_MS);
+    cr_assert_eq(journal_start(first()->journal), 50);
+    upload_rig_set(r, "local.retention.bytes=-2");
+}
+
+static void start_follower(void)
+{
+    cluster_start(&r->cluster.brokers[1]);
+    cluster_rig_run_ms(r, 15000);
+}
+
+static void remove_follower(void)
+{
+    int32_t leader_id = 1;
+    struct alter_reassignments_request_partition part = {0, {&leader_id, 1}};
+    struct alter_reassignments_request_topic topic = {.name = slice_of_text(CLUSTER_RIG_TOPIC),
+                                                      .partitions = {&part, 1}};
+    struct alter_reassignments_request q;
+    kafka_defaults(&schema_alter_reassignments_request, &q);
+    q.topics = (struct alter_reassignments_request_topic_array){&topic, 1};
+    cluster_rig_send(r, KAFKA_API_ALTER_PARTITION_REASSIGNMENTS, &q);
+    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+    cluster_rig_run_ms(r, 20000);
+}
+
+static bool is_replica(const char *name)
+{
+    return strstr(name, CLUSTER_RIG_TOPIC "-0") == name;
+}
+
+/* The follower has this many logs in its log directory, and segments in its quarantine. */
+static void expect_left(uint32_t log_count, uint32_t saved_count)
+{
+    struct fs *fs = sim_node_fs(r->cluster.brokers[1].node);
+    struct file_list logs = {0};
+    cr_assert_eq(files_list(fs, CLUSTER_LOG_DIR, true, is_replica, &logs), 0);
+    cr_expect_eq(logs.count, log_count);
+    cr_expect_eq(quarantined_in(fs, CLUSTER_LOG_DIR, ".log").file_count, saved_count);
+    file_list_close(&logs);
+}
+
+Test(upload_checks, a_moved_replica_is_saved_if_the_bucket_lacks_its_records)
+{
+    leave_follower_with_more();
+    start_follower();
+    sim_object_delete(object_at(OBJECT_DATA, 5));
+    remove_follower();
+    expect_left(0, 6);
+}
+
+Test(upload_checks, a_moved_replica_is_saved_also_if_a_start_finds_it)
+{
+    leave_follower_with_more();
+    sim_object_delete(object_at(OBJECT_DATA, 5));
+    remove_follower();
+    start_follower();
+    expect_left(0, 6);
+}
+
+Test(upload_checks, a_moved_replica_is_saved_if_the_tier_end_is_below_the_leaders_log)
+{
+    leave_follower_with_more();
+    start_follower();
+
+    /* Recovered metadata know of no upload. */
+    r->leader = 1;
+    *meta_topic_by_id(&cluster_rig_owner(r, 0)->image, r->topic_id)->partitions->tier =
+        meta_tier_empty(0, 0, false);
+    r->leader = 0;
+    remove_follower();
+    expect_left(0, 6);
+}
+
+Test(upload_checks, a_moved_replica_is_removed_if_the_bucket_has_its_records)
+{
+    leave_follower_with_more();
+    start_follower();
+    remove_follower();
+    expect_left(0, 0);
+}
+
+Test(upload_checks, a_moved_replica_is_removed_if_only_deleted_records_are_missing)
+{
+    leave_follower_with_more();
+    sim_object_delete(object_at(OBJECT_DATA, 0));
+    upload_rig_delete_records(r, 10);
+    remove_follower();
+    start_follower();
+    expect_left(0, 0);
+}
+
+Test(upload_checks, a_moved_replica_waits_while_the_store_is_down)
+{
+    leave_follower_with_more();
+    start_follower();
+    s3->outage = OUTAGE_RESETS;
+    remove_follower();
+    expect_left(1, 0);
+
+    s3->outage = OUTAGE_NONE;
+    cluster_rig_run_ms(r, RETRIED_MS);
+    expect_left(0, 0);
 }
 
 /* Broker 0 has 15 records. Broker 1 is elected without them, and uploads 40 others. */
