@@ -134,6 +134,22 @@ static void note_list(struct tier_sweep *s, const struct object_entries *list)
     }
 }
 
+/* Notes what a list of the committed manifest skips after `from`. Returns its end. The gaps of a
+ * copy are compacted. */
+static int64_t note_gaps(struct tier_sweep *s, const struct object_entries *list, int64_t from)
+{
+    for (uint32_t i = 0; i < list->count && !s->base.is_copy; i++) {
+        const struct object_entry *e = &list->items[i];
+        if (from < s->base.start) from = s->base.start;
+        if (from < e->base_offset) {
+            if (s->gap_end == 0 || from < s->gap_from) s->gap_from = from;
+            if (e->base_offset > s->gap_end) s->gap_end = e->base_offset;
+        }
+        from = e->end_offset;
+    }
+    return from;
+}
+
 /* s->walked is loaded. The next steps read its pages. */
 static void begin_walk(struct tier_sweep *s, unsigned use)
 {
@@ -182,8 +198,10 @@ static int read_page(struct tier_sweep *s, struct store_call *c, const struct ob
     if (rc != 0) return rc;
 
     /* The round that raised the start could not read this page. */
-    if (s->walked_use == USE_COMMITTED)
+    if (s->walked_use == USE_COMMITTED) {
         s->has_deleted |= list.items[0].end_offset <= s->walked.start;
+        (void)note_gaps(s, &list, page->base_offset);
+    }
     note_list(s, &list);
     object_entries_close(&list);
     return 0;
@@ -215,6 +233,7 @@ static int load_committed(struct tier_sweep *s, struct store_call *c)
         if (rc != 0) return rc;
 
         note_object(s, OBJECT_MANIFEST, s->base.manifest, 0, USE_COMMITTED);
+        (void)note_gaps(s, &s->walked.objects, note_gaps(s, &s->walked.pages, s->base.start));
         begin_walk(s, USE_COMMITTED);
     }
     enter(s, SWEEP_MARK);
@@ -350,10 +369,17 @@ static int64_t proved_end(const struct tier_sweep *s, struct object_id id,
     return end > s->base.start ? end : s->base.start;
 }
 
+static bool may_fill_gap(const struct tier_sweep *s, int64_t from, int64_t end)
+{
+    return s->gap_from < s->gap_end && s->gap_from < end && from < s->gap_end;
+}
+
 static bool is_in_doubt(const struct tier_sweep *s, const struct swept_object *o)
 {
     if (o->kind != OBJECT_DATA || !is_below(o->id, s->base.manifest)) return false;
     if ((o->uses & ~(unsigned)USE_EARLIER) != 0 || may_be_last_copy(s, o)) return false;
+
+    if (may_fill_gap(s, 0, o->uses != 0 ? o->end_offset : INT64_MAX)) return true;
 
     int64_t end = proved_end(s, o->id, NULL);
     if (end == INT64_MAX || CANARY(sweep_ignores_election)) return false;
@@ -444,9 +470,12 @@ static int load_proved_end(const struct tier_sweep *s, struct store_call *c,
     return object_is_lost(rc) ? 0 : rc;
 }
 
-static bool is_proved(const struct tier_sweep *s, const struct swept_object *o, int64_t end,
-                      int64_t proved)
+static bool is_proved(const struct tier_sweep *s, const struct swept_object *o,
+                      const struct object_entry *object, int64_t proved)
 {
+    int64_t end = object->end_offset;
+    if (may_fill_gap(s, object->base_offset, end)) return false;
+    if (proved == INT64_MAX) return true;
     if (s->has_recovery && o->uses == 0 && end <= s->base.start) return end <= s->trim;
     return end <= proved;
 }
@@ -455,13 +484,13 @@ static int judge_unlisted(struct tier_sweep *s, struct store_call *c, struct swe
 {
     int64_t proved;
     int rc = load_proved_end(s, c, o, &proved);
-    if (rc != 0 || proved == INT64_MAX) return rc;
+    if (rc != 0 || (proved == INT64_MAX && !may_fill_gap(s, 0, INT64_MAX))) return rc;
 
     struct remote_key key = layout_object(s->dir.text, OBJECT_DATA, o->id);
     struct stored_object stored = {.id = o->id, .size_bytes = o->size_bytes};
     struct object_entry object;
     rc = unlisted_load_entry(c, key.text, &stored, &object);
-    if (rc == 0 && !is_proved(s, o, object.end_offset, proved)) {
+    if (rc == 0 && !is_proved(s, o, &object, proved)) {
         rc = put_unlisted(s, c, key.text, &object);
         if (rc == 0) o->uses |= USE_ENTRY;
     }

@@ -277,6 +277,33 @@ Test(older_metadata, the_offsets_that_no_manifest_lists_are_named)
 /* ---- A recovery loses the first uploads, but not their manifest. ---- */
 
 /* A higher log start offset would make consumers skip the records that the adoption brings back. */
+/* The log ends above them, so they are below the fork of the election. */
+Test(older_metadata, the_objects_in_a_gap_of_the_manifest_are_saved)
+{
+    struct cluster_options o = upload_rig_options(1);
+    upload_rig_open(r, &o, 1);
+    upload_rig_set(r, ENABLE " " LOCAL " file.delete.delay.ms=600000");
+    upload_rig_fill(r, 0, 25);
+    cluster_rig_run_ms(r, 3000);
+    back_up_controller();
+    upload_rig_fill(r, 0, 20);
+    cluster_rig_run_ms(r, 3000);
+    cr_assert_eq(journal_start(first()->journal), 40);
+    struct remote_key last =
+        layout_object(upload_rig_dir(r, 0).text, OBJECT_MANIFEST, upload_rig_tier(r, 0)->manifest);
+    sim_object_delete(sim_bucket_find(&r->cluster.s3.bucket, last.text));
+
+    recover_from_backup();
+    upload_rig_set(r, "file.delete.delay.ms=1000");
+    upload_rig_fill(r, 0, 20);
+    cluster_rig_run_ms(r, 3 * UPLOAD_SWEEP_MS);
+    const struct tier_missing *missing = tier_verify_missing(first());
+    cr_assert_not_null(missing);
+    struct bucket_entries entries = upload_rig_entries(r, 0, KEPT_UNLISTED);
+    cr_expect_gt(entries.last_copy_count, 0);
+    cr_expect(entries.start == missing->from && entries.end == 40);
+}
+
 Test(older_metadata, the_log_start_offset_does_not_rise_before_the_first_manifest_is_adopted)
 {
     struct cluster_options o = upload_rig_options(1);
