@@ -13,6 +13,7 @@
 #include "broker/mirror/fetch/session.h"
 #include "broker/partition/read/position.h"
 #include "broker/partition/steps/tier.h"
+#include "broker/partition/steps/tier_commit.h"
 #include "broker/partition/storage/source_start.h"
 #include "common/base/canary.h"
 #include "common/base/check.h"
@@ -555,6 +556,24 @@ static bool begins_at_or_after(struct slice records, int64_t offset)
     return records.size >= sizeof(int64_t) && (int64_t)read_u64(&in) >= offset;
 }
 
+/* The trim would delete the next records as they arrive. That was requested only if they are the
+ * trimmed ones. The log cannot show that, because it has lost its end. A rewind lowers the trim. */
+static bool maybe_suspect_trim(struct mirror_fetch *f, const struct fetch_response_partition *a)
+{
+    const struct partition *p = f->partition;
+    int64_t trim = tier_commit_trimmed(p), agreed_end = histories_agreed_end(f);
+    if (f->sent.log.offset >= trim || a->log_start_offset >= trim) return false;
+    if ((agreed_end >= 0 ? agreed_end : a->high_watermark) >= trim) return false;
+
+    char text[FETCH_TEXT_SIZE];
+    (void)snprintf(text, sizeof text,
+                   "partition %d is trimmed up to offset %" PRId64
+                   ", but the source may have other records below that offset now",
+                   p->key.partition, trim);
+    results_suspect(f, MIRROR_STOP_TRUNCATED, text);
+    return true;
+}
+
 /* Nothing is appended before the verdict has accepted the position, and the metadata have the
  * source's history. A result that comes before the comparison has no new batch. */
 static bool passes_verdict(struct mirror_fetch *f, const struct fetch_response_partition *a)
@@ -563,6 +582,7 @@ static bool passes_verdict(struct mirror_fetch *f, const struct fetch_response_p
     struct slice records = slice_of(a->records.data, a->records.size_bytes);
     if (f->has_probe && !begins_at_or_after(records, f->sent.log.offset))
         return true; /* append() takes none. */
+    if (maybe_suspect_trim(f, a)) return false;
 
     struct verdict v = histories_verdict(f, f->sent.log.offset, f->match, a->log_start_offset);
     if (v.action != VERDICT_CONTINUE && !CANARY(mirror_ignores_divergence)) {
