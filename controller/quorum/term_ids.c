@@ -42,11 +42,32 @@ static uint64_t find_reused(struct controller *c, const struct raft_msg *m, uint
     return 0;
 }
 
+/* Returns the term of the entry at `index` if it is committed and `term` is another one, or 0.
+ * After a start, Raft does not know what is committed, but the file log-reached does. */
+static uint64_t contradicted_at(const struct controller *c, uint64_t index, uint64_t term)
+{
+    const struct metalog_entry *own = index <= c->reached.index ? metalog_at(&c->log, index) : NULL;
+    return own != NULL && own->term != term ? own->term : 0;
+}
+
+/* Returns the term of a committed entry that the message would replace, or 0. */
+static uint64_t find_replaced(const struct controller *c, const struct raft_msg *m)
+{
+    if (m->kind == RAFT_MSG_SNAPSHOT) return contradicted_at(c, m->last_index, m->last_term);
+
+    uint64_t term = contradicted_at(c, m->prev_index, m->prev_term);
+    for (uint32_t i = 0; i < c->arriving_count && term == 0; i++)
+        term = contradicted_at(c, c->arriving_first + i, m->entries_term);
+    return term;
+}
+
 bool term_ids_admit(struct controller *c, const struct raft_msg *m, uint64_t prev_term_id)
 {
-    if (m->kind != RAFT_MSG_APPEND || m->term < c->raft.vote.term) return true;
+    bool changes_log = m->kind == RAFT_MSG_APPEND || m->kind == RAFT_MSG_SNAPSHOT;
+    if (!changes_log || m->term < c->raft.vote.term || CANARY(follows_older_leader)) return true;
 
-    uint64_t term = CANARY(follows_older_leader) ? 0 : find_reused(c, m, prev_term_id);
+    uint64_t term = find_replaced(c, m);
+    if (term == 0 && m->kind == RAFT_MSG_APPEND) term = find_reused(c, m, prev_term_id);
     if (term == 0) return true;
 
     controller_halt(c,

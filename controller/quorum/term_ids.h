@@ -11,7 +11,7 @@ struct controller;
 struct raft_msg;
 
 /* Halts the node and returns false if `m` is an append, with c->arriving, that Raft would take for
- * a part of this log although it is not. */
+ * a part of this log although it is not. Likewise if `m` contradicts a committed entry. */
 bool term_ids_admit(struct controller *c, const struct raft_msg *m, uint64_t prev_term_id);
 
 /* Returns the ID that the term has in this log; 0: it is unknown. */

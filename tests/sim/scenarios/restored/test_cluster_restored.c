@@ -518,6 +518,34 @@ Test(cluster_restored, a_controller_stops_if_restored_ones_have_used_its_term_ag
     cr_expect(third_stops(1));
 }
 
+Test(cluster_restored, a_restarted_controller_keeps_the_decisions_that_it_knew_as_committed)
+{
+    struct cluster_options o = cluster_rig_options(BROKERS, 2);
+    struct cluster_rig r;
+    o.controller_count = 3;
+    cluster_rig_open(&r, &o);
+    struct cluster_node *all = r.cluster.controllers;
+    for (uint32_t i = 0; i < 2; i++)
+        cr_assert(
+            sim_files_copy(all[i].node, CLUSTER_LOG_DIR, all[i].node, "/b", SIM_COPY_CURRENT));
+    const struct meta_image *image = controller_image(cluster_active(&r.cluster));
+    uint64_t index = image->index, term = image->term;
+    for (uint32_t i = 0; i < BROKERS; i++) sim_node_kill(r.cluster.brokers[i].node);
+    cluster_rig_run_ms(&r, 5000);
+    cr_assert(image->index > index && image->term == term);
+
+    for (uint32_t i = 0; i < 3; i++) sim_node_kill(all[i].node);
+    for (uint32_t i = 0; i < 2; i++)
+        cr_assert(
+            sim_files_copy(all[i].node, "/b", all[i].node, CLUSTER_LOG_DIR, SIM_COPY_CURRENT));
+    cr_assert_gt(run_controllers(&r, 2), term);
+    cluster_start(&all[2]);
+    cluster_rig_run_ms(&r, 3000);
+    cr_assert(is_down(all[2].node));
+    cr_expect(strstr(sim_node_why_down(all[2].node), "older copies") != NULL);
+    cluster_rig_close(&r);
+}
+
 Test(cluster_restored, canary_a_controller_mixes_two_logs_of_one_term)
 {
     canary_active = CANARY_follows_older_leader;
