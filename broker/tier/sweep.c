@@ -126,26 +126,40 @@ static bool walks_entry(const struct tier_sweep *s)
     return s->walked_use == USE_ENTRY || s->walked_use == USE_ENDED_ENTRY;
 }
 
+/* The gaps of a copy are compacted, and its leader replaces it if an object is missing. */
+static void note_gap(struct tier_sweep *s, int64_t from, int64_t end)
+{
+    if (from < s->base.start) from = s->base.start;
+    if (from >= end || s->base.is_copy) return;
+
+    if (s->gap_end == 0 || from < s->gap_from) s->gap_from = from;
+    if (end > s->gap_end) s->gap_end = end;
+}
+
+static bool is_stored(const struct tier_sweep *s, const struct object_entry *e)
+{
+    const struct swept_object *o = find_object(s, OBJECT_DATA, e->id);
+    return o != NULL && o->size_bytes == e->bytes + e->size;
+}
+
 static void note_list(struct tier_sweep *s, const struct object_entries *list)
 {
     for (const struct object_entry *e = list->items; e != list->items + list->count; e++) {
         if (walks_entry(s) && e->end_offset <= s->walked.start) continue; /* Rule 1. */
-        if (e->origin == 0) note_object(s, OBJECT_DATA, e->id, e->end_offset, s->walked_use);
+        if (e->origin != 0) continue;
+
+        note_object(s, OBJECT_DATA, e->id, e->end_offset, s->walked_use);
+        if (s->walked_use == USE_COMMITTED && !is_stored(s, e))
+            note_gap(s, e->base_offset, e->end_offset);
     }
 }
 
-/* Notes what a list of the committed manifest skips after `from`. Returns its end. The gaps of a
- * copy are compacted. */
+/* Notes what a list of the committed manifest skips after `from`. Returns its end. */
 static int64_t note_gaps(struct tier_sweep *s, const struct object_entries *list, int64_t from)
 {
-    for (uint32_t i = 0; i < list->count && !s->base.is_copy; i++) {
-        const struct object_entry *e = &list->items[i];
-        if (from < s->base.start) from = s->base.start;
-        if (from < e->base_offset) {
-            if (s->gap_end == 0 || from < s->gap_from) s->gap_from = from;
-            if (e->base_offset > s->gap_end) s->gap_end = e->base_offset;
-        }
-        from = e->end_offset;
+    for (uint32_t i = 0; i < list->count; i++) {
+        note_gap(s, from, list->items[i].base_offset);
+        from = list->items[i].end_offset;
     }
     return from;
 }

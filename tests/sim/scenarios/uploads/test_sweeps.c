@@ -297,18 +297,23 @@ Test(sweeps, the_end_of_tiering_erases_what_was_committed_again_after_a_fork)
 
 /* ---- Lost metadata have used the leader epochs of a later history. ---- */
 
+static struct sim_object *last_data(void)
+{
+    struct remote_key data = layout_objects(upload_rig_dir(r, 0).text, OBJECT_DATA);
+    struct sim_object *last = NULL;
+    for (uint32_t i = 0; i < s3->bucket.count; i++) {
+        struct sim_object *x = s3->bucket.objects[i];
+        if (x->bytes != NULL && strstr(x->key, data.text) == x->key) last = x;
+    }
+    cr_assert_not_null(last);
+    return last;
+}
+
 /* Stores the last data object again, as an upload without a manifest. */
 static void plant_orphan(struct object_id id)
 {
-    struct remote_dir dir = upload_rig_dir(r, 0);
-    struct remote_key data = layout_objects(dir.text, OBJECT_DATA);
-    struct buf *bytes = NULL;
-    for (uint32_t i = 0; i < s3->bucket.count; i++) {
-        const struct sim_object *x = s3->bucket.objects[i];
-        if (x->bytes != NULL && strstr(x->key, data.text) == x->key) bytes = x->bytes;
-    }
-    cr_assert_not_null(bytes);
-    struct remote_key key = layout_object(dir.text, OBJECT_DATA, id);
+    struct buf *bytes = last_data()->bytes;
+    struct remote_key key = layout_object(upload_rig_dir(r, 0).text, OBJECT_DATA, id);
     bool was_different;
     (void)sim_bucket_put(&s3->bucket, key.text, buf_slice(bytes), &was_different);
 }
@@ -359,5 +364,45 @@ Test(sweeps, one_that_follows_a_manifest_of_the_new_history_is_erased)
     struct object_id after = tier()->manifest;
     plant_orphan((struct object_id){after.leader_epoch, after.sequence + 1, 0});
     upload_more();
+    expect_entries(0);
+}
+
+/* ---- The bucket has lost a committed object. ---- */
+
+/* Returns the committed object of the offsets from 47 to 49. Only an orphan has them, too. */
+static struct sim_object *open_with_orphan(void)
+{
+    open_uploaded("retention.ms=-1 local.retention.ms=1");
+    AWAIT(journal_start(first()->journal) >= 50);
+    struct sim_object *committed = last_data();
+    plant_orphan((struct object_id){0, 1, 0});
+    return committed;
+}
+
+static void expect_orphan_saved(void)
+{
+    cluster_rig_run_ms(r, 3 * UPLOAD_SWEEP_MS);
+    struct bucket_entries saved = upload_rig_entries(r, 0, KEPT_UNLISTED);
+    cr_expect(saved.start == 47 && saved.end == 50 && saved.last_copy_count == 1);
+    struct remote_key key =
+        layout_object(upload_rig_dir(r, 0).text, OBJECT_DATA, (struct object_id){0, 1, 0});
+    cr_expect_eq(upload_rig_count_keys(r, key.text), 1);
+}
+
+Test(sweeps, an_orphan_with_the_offsets_of_a_missing_object_gets_an_entry)
+{
+    sim_object_delete(open_with_orphan());
+    expect_orphan_saved();
+}
+
+Test(sweeps, so_it_does_if_that_object_is_cut_short)
+{
+    plant(open_with_orphan()->key);
+    expect_orphan_saved();
+}
+
+Test(sweeps, it_is_erased_if_that_object_is_intact)
+{
+    (void)open_with_orphan();
     expect_entries(0);
 }
