@@ -21,11 +21,11 @@
  *       lists. An object is from before each fork that the manifest before it lacks. The epoch in
  *       its name proves nothing, because metadata that were lost may have used it. While
  *       the last copy of another history has an entry, all objects count as from before a fork at
- *       offset 0. An object with offsets in a gap gets an entry, too, whatever its history is. A
- * gap is where the sweep has not seen a committed object with its full size in the directory. (5)
- * Nothing is erased while a restored topic may read the directory (inheritance.h). While a restored
- * partition has inherited objects, all its own data objects stay: one may be the uncommitted copy
- * of an object that the source has erased since.
+ *       offset 0. An object with offsets in a gap gets an entry, too, whatever its history is.
+ *       A gap is where the sweep has not seen a committed object with its full size.
+ *   (5) Nothing is erased while a restored topic may read the directory (inheritance.h). While a
+ *       restored partition has inherited objects, all its own data objects stay: one may be the
+ *       uncommitted copy of an object that the source has erased since.
  *
  * It also aborts the multipart uploads of failed rounds.
  */
