@@ -11,7 +11,7 @@
 #define FETCH_BYTES (1 << 20)
 #define FETCH_WAIT_MS 500 /* For records from the bucket. */
 #define STUCK_MAX_MS 10000
-#define READ_ALL_MAX_MS 120000u
+#define PASS_MAX_MS 120000u /* Reads from the bucket through a small cache are slow. */
 #define STEP_MS 20u
 #define HELP_MS 1000u
 
@@ -22,6 +22,7 @@ struct reader_client {
     bool has_start;   /* The position is not below the log start offset. */
     bool is_unstable; /* It has reached the last stable offset, and reads on. */
     uint64_t advanced_ms;
+    uint32_t ended_count; /* Of the passes that have reached their end. */
     bool reads_all;
     bool is_waiting;
     uint64_t next_ms;
@@ -182,6 +183,7 @@ static int16_t on_fetched(struct reader_client *r, const struct fetch_response *
     if (r->pass.position > before) r->advanced_ms = env_now_ms(r->c.env);
     if (r->pass.position >= r->end) {
         pass_end(&r->pass);
+        r->ended_count++;
         r->pass.log = NULL;
         if (!r->reads_all)
             r->next_ms = env_now_ms(r->c.env) + prng_range(&r->c.prng, 1, PAUSE_MAX_MS);
@@ -254,17 +256,21 @@ bool reader_read_all_with(struct client *c, void (*help)(void *arg), void *arg)
     r->next_ms = 0;
     sim_node_wake(c->node);
     const struct ledger_log *log, *last = NULL;
-    uint32_t began_ms = 0; /* The limit is for each partition, since reads may be slow. */
+    uint32_t began_ms = 0, ended_count = r->ended_count;
     for (uint32_t ms = 0; (log = find_unread(cluster)) != NULL || cluster_active(cluster) == NULL;
          ms += STEP_MS) {
-        if (log != NULL && log != last) {
+        /* A log needs another pass if it is compacted, or after a statement during the pass. */
+        if (log != NULL && (log != last || r->ended_count != ended_count)) {
             last = log;
+            ended_count = r->ended_count;
             began_ms = ms;
         }
-        if (ms - began_ms >= READ_ALL_MAX_MS) {
-            sim_violation(cluster->sim, "[liveness] reading %s-%d took more than %u ms: %s at %lld",
+        if (ms - began_ms >= PASS_MAX_MS) {
+            sim_violation(cluster->sim,
+                          "[liveness] a pass of %s-%d took more than %u ms: it is at %lld; the "
+                          "reader's last error: %s",
                           log == NULL ? "" : log->topic, log == NULL ? 0 : log->number,
-                          ms - began_ms, kafka_error_name(r->error), (long long)r->pass.position);
+                          ms - began_ms, (long long)r->pass.position, kafka_error_name(r->error));
         }
         if (help != NULL && ms % HELP_MS == HELP_MS - STEP_MS) help(arg);
         if (!sim_run_for_ms(cluster->sim, STEP_MS)) return false;
