@@ -117,7 +117,7 @@ static void search_run(struct fs *fs, struct job *job)
 static unsigned search_finish(struct journal *j, struct work *w)
 {
     struct search_work *x = (struct search_work *)w;
-    if (w->generation != j->generation) return 0;
+    if (work_is_overtaken(j, w)) return 0;
 
     /* Compaction or retention may have replaced the file. That is no error. */
     bool is_current = work_is_current(j, w) && x->last_offset >= j->start;

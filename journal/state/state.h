@@ -353,6 +353,8 @@ void *work_new(struct journal *j, const struct work_kind *kind, size_t size,
 void work_submit(struct journal *j, struct work *w);
 void work_free(struct journal *j, struct work *w);
 
+/* A truncation or reset, finished or running, may have changed the files that the job has read. */
+bool work_is_overtaken(const struct journal *j, const struct work *w);
 /* The journal's files have not been truncated or replaced since the work item was created. */
 bool work_is_current(const struct journal *j, const struct work *w);
 

@@ -26,9 +26,15 @@ void *work_new(struct journal *j, const struct work_kind *kind, size_t size,
     return w;
 }
 
+bool work_is_overtaken(const struct journal *j, const struct work *w)
+{
+    /* A job in the lane of the change that finishes first has also run first. */
+    return w->generation != j->generation || (j->changing.kind != CHANGE_NONE && !w->is_in_lane);
+}
+
 bool work_is_current(const struct journal *j, const struct work *w)
 {
-    return w->generation == j->generation && w->layout == j->layout && !j->is_swapping;
+    return !work_is_overtaken(j, w) && w->layout == j->layout && !j->is_swapping;
 }
 
 void work_submit(struct journal *j, struct work *w)

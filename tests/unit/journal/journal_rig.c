@@ -372,6 +372,18 @@ bool rig_run_one(struct rig *r)
     return true;
 }
 
+void rig_run_overlapped(struct rig *r)
+{
+    CHECK(r->queued == 2);
+    struct job *second = r->queue[--r->queued];
+    CHECK(second->lane != r->queue[0]->lane);
+
+    second->run(&r->disk.fs, second);
+    (void)rig_run_one(r);
+    r->events |= journal_on_job(r->j, second);
+    journal_check(r->j);
+}
+
 void rig_run_all(struct rig *r)
 {
     while (rig_run_one(r)) continue;

@@ -73,6 +73,8 @@ void rig_kill(struct rig *r);
 /* Runs and finishes the oldest job. Returns false if there is none. */
 bool rig_run_one(struct rig *r);
 void rig_run_all(struct rig *r);
+/* Of two jobs in different lanes, the second one runs first and finishes last. */
+void rig_run_overlapped(struct rig *r);
 unsigned rig_events(struct rig *r);
 
 /* One batch of `count` records, the first at `offset`. */

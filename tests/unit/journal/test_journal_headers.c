@@ -116,6 +116,15 @@ Test(journal_headers, a_search_returns_no_flipped_header_and_misses_no_batch)
     for_each_flip(is_search_right);
 }
 
+Test(journal_headers, a_search_that_ends_during_a_truncation_has_no_result)
+{
+    journal_search(r->j, 5, 0, END - 1);
+    cr_assert_eq(journal_truncate(r->j, 2 * RECORDS), 2 * RECORDS);
+    rig_run_overlapped(r);
+    cr_expect_not(rig_events(r) & JOURNAL_EVENT_SEARCHED);
+    cr_expect_null(journal_corruption(r->j));
+}
+
 Test(journal_headers, a_search_reports_a_corrupt_batch_and_succeeds_after_its_repair)
 {
     size_t size = 0;

@@ -136,6 +136,19 @@ Test(journal_scrub, corruption_is_cleared_when_it_is_truncated)
     cr_expect_null(journal_corruption(r->j));
 }
 
+Test(journal_scrub, a_file_that_a_running_truncation_has_shortened_is_not_corrupt)
+{
+    fill();
+    journal_scrub_restart(r->j);
+    cr_assert(journal_scrub(r->j, 100000));
+    cr_assert_eq(journal_truncate(r->j, 9), 9);
+    rig_run_overlapped(r);
+    cr_expect_not(rig_events(r) & JOURNAL_EVENT_CORRUPT);
+    cr_assert_null(journal_corruption(r->j), "%s", journal_corruption(r->j)->why);
+    cr_expect_gt(pass(100000), 0);
+    cr_expect_null(journal_corruption(r->j));
+}
+
 /* The second segment's batches have equal sizes. Position and offset of the fourth. */
 static size_t fourth_batch(int64_t base, int64_t *offset)
 {
