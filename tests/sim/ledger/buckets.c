@@ -101,8 +101,9 @@ void ledger_needs_takeover(struct cluster *c)
     ledger_cluster(c)->needs_takeover = true;
 }
 
-void ledger_copy_starts(struct cluster *copy, const struct cluster *original)
+void ledger_copy_starts(struct cluster *copy, const struct cluster *original, uint64_t generation)
 {
+    ledger_cluster(copy)->copied_generation = generation;
     ledger_cluster(copy)->copied_us = sim_now_us(copy->sim);
     ledger_cluster(copy)->may_adopt = ledger_cluster(original)->may_adopt;
     ledger_cluster(copy)->is_mixed = ledger_cluster(original)->is_mixed;
@@ -322,6 +323,8 @@ void buckets_follow_metadata(struct ledger_cluster *c, const struct meta_image *
     for (uint32_t i = 0; i < l->log_count; i++) {
         struct ledger_log *log = l->logs[i];
         if (log->cluster != c->cluster) continue;
+        if (log->borrows_objects && image->generation.number > c->copied_generation)
+            log->has_owned_bucket = true;
         const struct meta_partition *p = meta_partition_find(image, log->topic_id, log->number);
         const struct meta_tier *tier = p != NULL ? p->tier : NULL;
         bool is_own = tier != NULL && tier->manifest_size > 0 && tier->origin[0] == '\0';

@@ -208,11 +208,13 @@ void ledger_own_objects(struct cluster *c)
     }
 }
 
-void ledger_copy_owns_bucket(struct cluster *copy)
+bool ledger_has_owned_bucket(const struct cluster *copy)
 {
     for (uint32_t i = 0; i < copy->ledger->log_count; i++) {
-        if (copy->ledger->logs[i]->cluster == copy) copy->ledger->logs[i]->has_owned_bucket = true;
+        const struct ledger_log *log = copy->ledger->logs[i];
+        if (log->cluster == copy && log->has_owned_bucket) return true;
     }
+    return false;
 }
 
 void ledger_give_up(struct cluster *c)

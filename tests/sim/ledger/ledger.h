@@ -113,10 +113,10 @@ bool ledger_may_start_at(const struct ledger_log *log, int64_t offset);
  * The objects stay those of `from`, which may delete them, until ledger_own_objects(). */
 void ledger_inherit_files(struct cluster *cluster, struct ledger_log *from);
 void ledger_own_objects(struct cluster *c);
-/* The copy has become the owner of the bucket, so its original may adopt its records. */
-void ledger_copy_owns_bucket(struct cluster *copy);
-/* Just before the nodes of the copy start. */
-void ledger_copy_starts(struct cluster *copy, const struct cluster *original);
+/* Returns whether the copy has taken the bucket of its original, which may adopt its records. */
+bool ledger_has_owned_bucket(const struct cluster *copy);
+/* Just before the nodes of the copy start. `generation` is that of the original's bucket. */
+void ledger_copy_starts(struct cluster *copy, const struct cluster *original, uint64_t generation);
 /* All nodes start from sim_files_copy(), and their metadata give them no right to the bucket. */
 void ledger_needs_takeover(struct cluster *c);
 /* Before `jackdaw takeover`. */

@@ -239,6 +239,8 @@ struct ledger_cluster {
     uint64_t saved_us;        /* The last restore from files has lost the time from here */
     uint64_t restored_us;     /* to here. */
     uint64_t planned_us;      /* When the dry run of its takeover began; 0: none applies. */
+    /* The original's generation of the bucket at `copied_us`. Only an owner advances it. */
+    uint64_t copied_generation;
     bool needs_takeover;
     bool may_adopt; /* It may continue after the objects of another copy of the cluster. */
     bool is_mixed;  /* A broker has joined another copy of it. */

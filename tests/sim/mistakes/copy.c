@@ -20,12 +20,10 @@ struct copy {
     struct cluster_node *misled; /* The broker with the other cluster's controllers; or NULL. */
     bool is_clone;
     bool stays;
-    bool is_parted; /* It is stopped, or has its own bucket. */
-    uint64_t copied_us; /* When all brokers were copied. */
-    bool has_owned;
+    bool is_parted;       /* It is stopped, or has its own bucket. */
+    uint64_t copied_us;   /* When all brokers were copied. */
     bool keeps_bucket;    /* At the takeover of its own one. */
     uint64_t download_us; /* Since when a partition needs a download; 0: none does. */
-    uint64_t generation;  /* The original's, when the disks were copied. */
     struct quorum_remedy remedy;
     struct bucket_care care; /* Of the copy. */
 };
@@ -159,13 +157,12 @@ static bool start_copy(struct mistake *m)
                prng_chance(&m->prng, 2, 3);
     inherit_logs(m->run, c);
     ledger_brokers_copied(c, s->copied_us);
-    ledger_copy_starts(c, original);
+    ledger_copy_starts(c, original, image->generation.number);
     if (needs_takeover) ledger_needs_takeover(c);
 
     uint64_t error = is_stopped ? 2 : prng_range(&m->prng, 0, 3);
     if (error == 0) mislead(m, c, original);
     if (error == 1) mislead(m, original, c);
-    s->generation = image->generation.number;
     cluster_start_all(c);
     mistake_add_cluster(m, s->run);
     if (is_stopped && prng_chance(&m->prng, 2, 3))
@@ -239,17 +236,6 @@ static void empty_misled(struct mistake *m)
     if (has_joined_other) nemesis_wipe(&r->nemesis, n);
 }
 
-static void note_owner(struct mistake *m)
-{
-    struct copy *s = m->state;
-    uint64_t number = s->run->oracles.committed_image.generation.number;
-    if (s->is_parted || s->has_owned || number <= s->generation) return;
-
-    s->has_owned = true;
-    m->counts->clone_owns_bucket++;
-    ledger_copy_owns_bucket(&s->run->cluster);
-}
-
 static bool has_empty_leader(const struct copy *s, const struct meta_topic *t, uint32_t number)
 {
     int32_t leader = t->partitions[number].leader;
@@ -281,7 +267,6 @@ static const char *part_clusters(struct mistake *m)
     struct copy *s = m->state;
     struct cluster *c = &s->run->cluster;
     empty_misled(m);
-    note_owner(m);
     /* `quorum recover` would ask the brokers of the original, and refuse. */
     if (s->misled == NULL && quorum_is_refused(c)) s->stays = false;
     if (cannot_download(s)) s->stays = false;
@@ -290,6 +275,7 @@ static const char *part_clusters(struct mistake *m)
     if (!s->stays && !c->is_stopped_for_good) stop_copy(m);
     if (s->stays && !s->is_parted && c->options.tier.is_on) give_own_bucket(m);
     m->counts->copy_kept += s->stays && !s->is_parted;
+    m->counts->clone_owns_bucket += !s->is_parted && ledger_has_owned_bucket(c);
     s->is_parted = true;
 
     const char *left = NULL;
