@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "broker/log_dirs/dirs.h"
+#include "broker/partition/replica/verdict.h"
 #include "tests/sim/ledger/ledger_state.h"
 #include "tests/sim/world/grown.h"
 
@@ -74,6 +75,9 @@ static void read_bucket_line(struct ledger_log *log, const char *text)
         log->advice.skips_download = true;
     if (sscanf(text, "skipping the lost offsets %lld to %lld", &from, &to) == 2)
         restores_on_skip(log, from, to + 1);
+    if (sscanf(text, "resetting the log to offset %lld (had %lld", &next, &from) == 2 &&
+        strstr(text, verdict_reason_text(REASON_ADOPTION)) != NULL)
+        restores_on_reset(log, from, next);
     if (sscanf(text, "the log (%lld to %lld) differs from the bucket: continuing at offset %lld",
                &from, &to, &next) != 3)
         return;
