@@ -165,6 +165,10 @@ int64_t partition_compacted_below(const struct partition *p)
     /* A pass that is running or was interrupted has not raised that offset. */
     int64_t limit = journal_active_base(p->journal), stable = partition_last_stable(p);
     if (stable < limit) limit = stable;
+    /* A start takes both offsets from the checkpoint, which may be older than the last pass. That
+     * pass has used only committed records, so it matters only if the log may lose such records. */
+    bool may_lose_committed = partition_is_rewinding(p) || partition_doubt(p) != NULL;
+    if (may_lose_committed && p->steps.opened_base > limit) limit = p->steps.opened_base;
     return limit > cleaned ? limit : cleaned;
 }
 

@@ -20,6 +20,7 @@
 #include "tests/sim/scenarios/uploads/upload_rig.h"
 
 #define REPLICA_DIR CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0"
+#define CHECKPOINT CLUSTER_LOG_DIR "/offset-checkpoint"
 #define MONTH_MS (30 * 86400000LL)
 #define ELECTION_MS 15000 /* The controller waits 10 s for eligible replicas. */
 
@@ -684,15 +685,18 @@ Test(compaction, a_replica_that_was_only_away_continues_its_log)
     cluster_rig_close(&rig);
 }
 
-static enum key_state key_after_unclean_election(void)
+static enum key_state key_after_unclean_election(bool has_old_checkpoint)
 {
     open_compacted(3);
     put("other", "value");
     kill_broker(3);
+    WAIT(replica(1)->checkpoint.stored.watermark == 2 && !replica(1)->checkpoint.is_writing);
+    if (has_old_checkpoint) move_path(1, CHECKPOINT, "/old");
     put("key", NULL);
     compact();
     kill_broker(2);
     kill_broker(1);
+    if (has_old_checkpoint) move_path(1, "/old", CHECKPOINT);
     start(3);
     int32_t number = 0;
     struct elect_leaders_request_topic topic = {.topic = slice_of_text(CLUSTER_RIG_TOPIC),
@@ -714,9 +718,10 @@ static enum key_state key_after_unclean_election(void)
 
 Test(compaction, an_unclean_election_brings_back_what_the_lost_tail_had_replaced)
 {
-    cr_assert_eq(key_after_unclean_election(), KEY_PRESENT);
+    cr_assert_eq(key_after_unclean_election(false), KEY_PRESENT);
+    cr_assert_eq(key_after_unclean_election(true), KEY_PRESENT);
     canary_active = CANARY_unproven_log_kept;
-    cr_assert_eq(key_after_unclean_election(), KEY_ABSENT);
+    cr_assert_eq(key_after_unclean_election(false), KEY_ABSENT);
 }
 
 /* ---- Clocks ---- */

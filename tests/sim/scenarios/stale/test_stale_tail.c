@@ -1,5 +1,4 @@
-/* A follower's log ends at the leader's log start offset. The leader has deleted the epochs with
- * which it could compare that log (DESIGN 6.3). */
+/* A former leader returns with records that were never committed. */
 #include <criterion/criterion.h>
 
 #include "controller/state/internal.h"
@@ -47,6 +46,7 @@ static void replace_first_leader(void)
     cluster_rig_write(&rig, 0);
 }
 
+/* The leader has deleted the epochs with which it could compare that log (DESIGN 6.3). */
 Test(stale_tail, a_follower_does_not_join_with_another_record_below_the_log_start)
 {
     open_cluster();
@@ -66,5 +66,27 @@ Test(stale_tail, a_follower_does_not_join_with_another_record_below_the_log_star
     cluster_rig_run_ms(&rig, 1000);
     cr_expect_neq(epochs_last(journal_epochs(replica(1)->journal)), 0,
                   "it has that record's epoch");
+    cluster_rig_close(&rig);
+}
+
+Test(stale_tail, a_compacted_log_is_only_truncated_although_the_tail_is_in_a_closed_segment)
+{
+    open_cluster();
+    rig.acks = -1;
+    cluster_rig_write(&rig, 0);
+    for (int32_t id = 2; id <= 3; id++) sim_link_delay(broker(1)->node, broker(id)->node, 1000000);
+    rig.acks = 1;
+    cluster_rig_write(&rig, 0);
+    journal_roll(replica(1)->journal);
+    cluster_rig_write(&rig, 0);
+    cr_assert_eq(journal_active_base(replica(1)->journal), 2);
+    replace_first_leader();
+    upload_rig_set(&rig, "cleanup.policy=compact"); /* The rig's records have no keys. */
+
+    sim_heal_all(rig.cluster.sim);
+    cluster_start(broker(1));
+    WAIT(id_set_has(&state()->isr, 1));
+    cr_expect_eq(replica(1)->steps.truncation_count, 1);
+    cr_expect_eq(replica(1)->steps.opened_base, 1, "it has started again");
     cluster_rig_close(&rig);
 }
