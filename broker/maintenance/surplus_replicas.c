@@ -23,6 +23,8 @@
 #define TICK_MS 250u
 #define TICK_US_EACH 50u
 #define NO_ANSWER (-1)
+/* The remaining replicas sync when they learn of the removal (partition/steps/first_sync.h). */
+#define SYNC_HOLD_MS 5000u
 #define SEARCH_PAUSE_MS 2000u
 #define BUCKET_DOUBT "it has records that the bucket lacks"
 
@@ -128,6 +130,7 @@ static struct surplus *add(struct shard *s, uint32_t dir, const char *name, stru
     x->entry = entry;
     x->leader_epoch = INT32_MAX;
     x->asked_epoch = x->answer_epoch = NO_ANSWER;
+    x->held_until_ms = env_now_ms(s->env) + SYNC_HOLD_MS;
     if (entry != NULL) HASH_ADD_PTR(s->surplus->found, entry, x);
     if (entry == NULL) (void)count_add(&s->host.log_dirs->leaving, 1);
     TAILQ_INSERT_HEAD(&s->surplus->all, x, link);
@@ -510,7 +513,6 @@ void surplus_replicas_begin(struct shard *s)
         struct surplus *x = add(s, e->dir, e->name, NULL);
         x->key.partition = number;
         x->is_from_start = true;
-        x->held_until_ms = env_now_ms(s->env) + REMOVAL_SYNC_HOLD_MS;
         if (t != NULL && (uint32_t)number < t->partition_count)
             x->leader_epoch = t->partitions[number].leader_epoch;
     }
@@ -530,7 +532,6 @@ void surplus_replicas_on_closed(struct shard *s, const struct partition *p)
     dir_leaving_name(p->topic, p->key.partition, p->deletion.aside_id, name);
     struct surplus *x = add(s, p->dir, name, NULL);
     x->key = p->key;
-    x->held_until_ms = env_now_ms(s->env) + p->deletion.hold_ms;
     if (p->journal == NULL) return;
 
     x->log.label.size_bytes = (int64_t)journal_size_bytes(p->journal);

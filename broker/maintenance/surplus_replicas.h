@@ -4,8 +4,10 @@
  *   found     The replica moved while this broker, or its log directory, was away. The directory
  *             keeps its name, so that the replica can come back. As for any deleted replica, the
  *             checkpoint first stops listing it.
- *   leaving   A partition has closed it, and has renamed it (log_dirs/dirs.h). It waits at least
- *             until the other replicas have synced.
+ *   leaving   A partition has closed it, and has renamed it (log_dirs/dirs.h).
+ *
+ * Closing a log syncs it, so each may have the only durable copy of the latest records. It first
+ * waits five seconds, in which the other replicas sync.
  *
  * A log is removed when the leader of its partition has answered (leader_check.h). One from before
  * the start also waits until all replicas are in sync. A log goes to the quarantine as soon as the

@@ -106,7 +106,7 @@ struct partition_deletion {
     bool sets_aside; /* The directory gets the name with this ID. */
     struct uuid aside_id;
     const char *doubt; /* Why no replica may have its records; NULL: none is known. Static. */
-    uint32_t hold_ms;  /* Without a doubt: how long it stays at least. */
+    bool is_late;      /* The decision that removes the replica may be old. */
     struct directory_users *users; /* Owned by broker/state/directory_users.h; NULL: not listed. */
     TAILQ_ENTRY(partition) users_link;
 };
@@ -156,7 +156,7 @@ struct partition {
     struct partition_mover mover;
     struct partition_corruption corruption;
     struct partition_loss loss;
-    struct rescue *rescue; /* NULL unless the failure is FAILURE_REMOVED. */
+    struct rescue *rescue;         /* NULL unless the failure is FAILURE_REMOVED. */
     struct partition_holes *holes; /* NULL: its log has stated nothing. */
     struct partition_first_sync first_sync;
     struct partition_shared_sync shared_sync;
@@ -218,7 +218,7 @@ struct partition_host {
     } epoch_check;                /* storage/epoch_check.h */
     uint32_t opening_count;       /* Partitions for which life_is_opening(). */
     uint32_t gone_count;          /* Partitions that are GONE. */
-    uint32_t stop_count;    /* Journals that have begun to stop in this turn. */
+    uint32_t stop_count;          /* Journals that have begun to stop in this turn. */
     struct partition_list dirty;
     struct partition_list proposals;
     struct partition_list changed;

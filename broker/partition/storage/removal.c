@@ -6,9 +6,6 @@
 #include "common/base/check.h"
 #include "proto/meta/meta_holes.h"
 
-/* Every hold lasts until the leader has answered (maintenance/leader_check.h). */
-#define ANSWER_HOLD_MS 1u
-
 static const struct meta_partition *state_of(const struct partition *p)
 {
     return meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
@@ -32,21 +29,20 @@ static bool is_replaced_or_surplus(const struct partition *p, const struct meta_
     return id_set_without(adding, &state->isr).count < adding->count;
 }
 
-/* Returns how long the other replicas may need until their records are durable. */
-static uint32_t hold_ms(const struct partition *p, const struct meta_partition *state)
-{
-    if (CANARY(join_unsynced)) return 0;
-    if (!is_replaced_or_surplus(p, state)) return REMOVAL_SYNC_HOLD_MS;
-    /* Only a replica that was in sync a moment ago knows that the others are alive. */
-    if (!id_set_has(&p->replica.isr, p->host->options->id)) return ANSWER_HOLD_MS;
-    return p->deletion.hold_ms;
-}
-
 /* The sync of an added replica need not cover the records that were written during the move. */
 static bool has_synced_in_move(const struct partition *p)
 {
-    if (p->config.flush_each || CANARY(join_unsynced)) return false;
-    return journal_durable(p->journal) > p->first_sync.added_at;
+    return !p->config.flush_each && journal_durable(p->journal) > p->first_sync.added_at;
+}
+
+/* Returns whether the log waits as a leaving one (maintenance/surplus_replicas.h). */
+static bool must_wait(const struct partition *p, const struct meta_partition *state)
+{
+    if (state->leader == META_NOBODY || removal_relies_on_bucket(p->host, state)) return true;
+    if (CANARY(join_unsynced)) return false;
+    if (!is_replaced_or_surplus(p, state) || has_synced_in_move(p)) return true;
+    /* Only a replica that was in sync a moment ago knows that the others are alive. */
+    return !id_set_has(&p->replica.isr, p->host->options->id) || p->deletion.is_late;
 }
 
 static void set_aside(struct partition *p)
@@ -59,7 +55,7 @@ void removal_on_late_metadata(struct partition *p)
 {
     const struct meta_partition *state = state_of(p);
     if (p->deletion.is_requested || state == NULL) return;
-    if (!id_set_has(&state->replicas, p->host->options->id)) p->deletion.hold_ms = ANSWER_HOLD_MS;
+    if (!id_set_has(&state->replicas, p->host->options->id)) p->deletion.is_late = true;
 }
 
 bool removal_relies_on_bucket(const struct partition_host *host, const struct meta_partition *state)
@@ -87,12 +83,7 @@ void removal_decide(struct partition *p)
     if (d->doubt == NULL &&
         meta_holes_may_fill(state, &holes, journal_start(p->journal), journal_assigned(p->journal)))
         d->doubt = META_HOLES_DOUBT;
-    d->hold_ms = hold_ms(p, state);
-    if (d->hold_ms < REMOVAL_SYNC_HOLD_MS && has_synced_in_move(p))
-        d->hold_ms = REMOVAL_SYNC_HOLD_MS;
-    bool must_wait =
-        d->hold_ms > 0 || state->leader == META_NOBODY || removal_relies_on_bucket(p->host, state);
-    if (d->doubt != NULL || must_wait) set_aside(p);
+    if (d->doubt != NULL || must_wait(p, state)) set_aside(p);
 }
 
 enum proof_kind removal_proof(const struct partition *p)
@@ -110,7 +101,6 @@ void removal_decide_failed(struct partition *p)
     const struct meta_partition *state = state_of(p);
     bool has_left = state != NULL && !id_set_has(&state->replicas, p->host->options->id);
     p->deletion.keeps_files = true;
-    if (has_left) p->deletion.hold_ms = hold_ms(p, state);
     if (has_left || p->deletion.doubt != NULL) set_aside(p);
 }
 

@@ -15,9 +15,6 @@
 #include "broker/partition/replica/verdict.h"
 #include "broker/partition/state/types.h"
 
-/* The remaining replicas sync when they learn of the removal (steps/first_sync.h). */
-#define REMOVAL_SYNC_HOLD_MS 5000u
-
 /* Both set `keeps_files` and `sets_aside` of p->deletion. The first is for a partition that is
  * READY, the second for one that has failed. */
 void removal_decide(struct partition *p);

@@ -220,7 +220,11 @@ Test(cluster_removal, a_replica_is_held_while_the_remaining_one_may_not_have_syn
     cluster_rig_close(&r);
 }
 
-Test(cluster_removal, a_replica_is_held_if_it_has_synced_more_than_the_added_one)
+/* What makes broker 1 sync the last record, and when its log begins to wait. */
+enum last_sync { BEFORE_REMOVAL, BEFORE_RESTART, BY_CLOSING };
+
+/* Broker 1 is replaced, and only it syncs the last record. The others then lose power. */
+static void expect_held(enum last_sync sync)
 {
     struct cluster_rig r;
     open_filled(&r, IDS(3, 1));
@@ -231,19 +235,39 @@ Test(cluster_removal, a_replica_is_held_if_it_has_synced_more_than_the_added_one
     cluster_rig_run_ms(&r, 1500); /* Broker 2 has synced, and the leader proposes it. */
     cluster_rig_write(&r, 0);
     r.leader = 0;
-    journal_sync(cluster_rig_partition(&r, 0)->journal);
+    if (sync != BY_CLOSING) journal_sync(cluster_rig_partition(&r, 0)->journal);
     cluster_rig_run_ms(&r, 50);
-    cr_assert_eq(journal_durable(cluster_rig_partition(&r, 0)->journal), RECORDS + 1);
+    cr_assert_eq(journal_durable(cluster_rig_partition(&r, 0)->journal) > RECORDS,
+                 sync != BY_CLOSING);
+    if (sync == BEFORE_RESTART) sim_node_kill(broker(&r, 1)->node);
+    /* The removal then looks late, so the log is closed and waits for the leader's answer. */
+    if (sync == BY_CLOSING) sim_node_wall_jump(broker(&r, 1)->node, 3000);
 
-    for (int32_t id = 2; id <= 3; id++) sim_disk_stall(broker(&r, id)->node, 400000);
+    for (int32_t id = 2; id <= 3; id++) sim_disk_stall(broker(&r, id)->node, 900000);
     sim_node_resume(r.cluster.controllers[0].node);
     settle(&r);
-    cluster_rig_run_ms(&r, 100);
+    if (sync == BEFORE_RESTART) cluster_start(broker(&r, 1));
+    cluster_rig_run_ms(&r, 600);
     for (int32_t id = 2; id <= 3; id++) lose_unsynced(&r, id);
     cluster_rig_run_ms(&r, 10000);
     for (int32_t id = 2; id <= 3; id++) start(&r, id);
     cr_expect_eq(copy_count(&r, 1), 1);
     cluster_rig_close(&r);
+}
+
+Test(cluster_removal, a_replica_is_held_if_it_has_synced_more_than_the_added_one)
+{
+    expect_held(BEFORE_REMOVAL);
+}
+
+Test(cluster_removal, a_replica_is_held_if_closing_it_has_synced_more)
+{
+    expect_held(BY_CLOSING);
+}
+
+Test(cluster_removal, a_replica_is_held_if_a_start_finds_it)
+{
+    expect_held(BEFORE_RESTART);
 }
 
 Test(cluster_removal, a_replica_joins_a_busy_partition)
