@@ -258,7 +258,8 @@ uint16_t asked_to_keep(const struct ledger_entry *e, uint16_t records)
     for (; other != NULL && records != 0; other = other->same_id) {
         if (other->log->cluster == e->log->cluster || other->base_offset != e->base_offset)
             continue;
-        if (!other->log->is_deleted) records = kept_by_own_log(other, records);
+        records = other->log->is_deleted ? records & (uint16_t)~other->asked_earlier
+                                         : kept_by_own_log(other, records);
     }
     return records;
 }
@@ -315,8 +316,15 @@ void ledger_asked_trim_all(struct ledger_log *log, bool is_running)
     ledger_asked_trim(log, log->seen_end);
 }
 
+/* The deletion asks nothing of a mirror, but that may have followed the earlier requests. */
 void ledger_asked_delete(struct ledger_log *log)
 {
+    if (log->is_deleted) return;
+
+    for (uint32_t i = 0; i < log->count; i++) {
+        struct ledger_entry *e = log->entries[i];
+        e->asked_earlier = e->batch.records & (uint16_t)~kept_by_own_log(e, e->batch.records);
+    }
     log->is_deleted = true;
 }
 

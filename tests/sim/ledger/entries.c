@@ -326,7 +326,8 @@ static void follow_deletions(struct ledger_cluster *c, const struct controller *
         if (log->cluster != c->cluster || log->topic[0] != 'v') continue;
         bool is_deleted = meta_topic_by_id(image, log->topic_id) == NULL;
         if (log->is_deleted && !is_deleted) log->undeleted_us = sim_now_us(l->sim);
-        log->is_deleted = is_deleted;
+        if (is_deleted) ledger_asked_delete(log);
+        if (!is_deleted) log->is_deleted = false;
     }
 }
 

@@ -55,6 +55,7 @@ struct ledger_entry {
     enum exception exception; /* and why. */
     uint16_t not_downloaded;  /* restores_on_skip() */
     uint16_t followed;        /* A mirror's start has passed them, as its source's has. */
+    uint16_t asked_earlier;   /* If its log is deleted: these could go before that. */
     uint16_t only_here;       /* At the last reversal, the source had deleted them. */
     /* Of the reader. */
     uint64_t pass;    /* The last one that has found it, */
