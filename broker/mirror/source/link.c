@@ -177,6 +177,26 @@ static void maybe_look_up(struct source *s)
     source_exchange_queue(source_link_find_or_add(s, SOURCE_ANY), &s->lookup, LOOKUP_MS);
 }
 
+static struct source_failure failure_of_address(const struct source_link *l)
+{
+    if (l->state == LINK_IDLE || addresses_confirm(l)) return (struct source_failure){0};
+    return failure_of(l, KAFKA_BROKER_NOT_AVAILABLE, "it no longer has this address");
+}
+
+/* A broker's former address may go on responding, as in a copy of the source. So its connection
+ * ends. Returns the failure of `l`, which has received the response. */
+static struct source_failure on_metadata(struct source_link *l, const struct metadata_response *m)
+{
+    struct source_failure f = addresses_on_metadata(l, m);
+    if (f.error != KAFKA_NONE) return f;
+
+    for (struct source_link *other = l->source->links; other != NULL; other = other->hh.next) {
+        f = failure_of_address(other);
+        if (other != l && f.error != KAFKA_NONE) fail(other, f);
+    }
+    return failure_of_address(l);
+}
+
 struct source_link *source_link_find_or_add(struct source *s, int32_t broker_id)
 {
     struct source_link *l;
@@ -325,10 +345,8 @@ static void on_verified(struct source_link *l, struct slice frame)
     struct source *s = l->source;
     const struct metadata_response *m = source_exchange_decode(s->all, &l->verification, frame);
     struct source_failure f =
-        m != NULL ? addresses_on_metadata(l, m)
+        m != NULL ? on_metadata(l, m)
                   : failure_of(l, KAFKA_NETWORK_EXCEPTION, "its Metadata response is malformed");
-    if (f.error == KAFKA_NONE && !addresses_confirm(l))
-        f = failure_of(l, KAFKA_BROKER_NOT_AVAILABLE, "it no longer has this address");
     if (f.error != KAFKA_NONE) {
         fail(l, f);
         return;
@@ -371,7 +389,7 @@ static void on_response(struct source_link *l, struct buf *frame)
         return;
     }
     if (api->key == KAFKA_API_METADATA && x->pending.version >= METADATA_WITH_CLUSTER_ID) {
-        struct source_failure f = addresses_on_metadata(l, response);
+        struct source_failure f = on_metadata(l, response);
         if (f.error != KAFKA_NONE) {
             fail(l, f);
             return;
