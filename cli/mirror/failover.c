@@ -14,8 +14,7 @@
 #include "cli/mirror/show.h"
 
 #define PROBE_MS 3000
-#define CONTACT_SLACK_MS 500 /* The last responses of a dead source may be read late. */
-#define ROUND_SLACK_MS 3000  /* A partition that follows has a response within this time. */
+#define ROUND_SLACK_MS 3000 /* A partition that follows has a response within this time. */
 #define ROWS_SHOWN_MAX 50
 
 /* The times are from before the requests, because a response may wait long for the others. */
@@ -32,7 +31,7 @@ static bool has_contact(const struct cutover *x, uint64_t within_ms)
         const struct copied_topic *t = &x->mirrors.topics[i];
         for (int32_t k = 0; k < t->partition_count; k++) {
             int64_t age_ms = t->partitions[k].status.contact_age_ms;
-            if (age_ms >= 0 && (uint64_t)age_ms + CONTACT_SLACK_MS < within_ms) return true;
+            if (age_ms >= 0 && (uint64_t)age_ms < within_ms) return true;
         }
     }
     return false;

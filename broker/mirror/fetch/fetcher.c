@@ -141,7 +141,6 @@ static void on_response(struct source_request *r, const void *response, struct b
 
     bool has_progress = false;
     uint64_t bytes = on_partitions(x, a, frame, &has_progress);
-    if (!is_withheld) x->answered_ms = now_ms;
     if (!is_withheld) x->answered_sent_ms = x->sent_ms;
     throttle_spend(&x->mirror->throttle, bytes, now_ms);
     adapt_size(x, bytes, took_ms);

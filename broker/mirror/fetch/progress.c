@@ -4,15 +4,15 @@
 #include "broker/partition/steps/tier.h"
 #include "common/base/check.h"
 
-/* A partition that had everything this recently has no lag. Long polls are shorter. */
+/* A partition that had everything this recently has no lag. Two long polls are shorter. */
 #define CURRENT_MS 1000
 #define FIRST_CONTACT_MS 5000 /* A new leader hears from a healthy source in this time. */
 
 /* An incremental response leaves out the partitions that have not changed. */
 static uint64_t contact_ms(const struct mirror_fetch *f)
 {
-    bool is_implied = f->is_listed && f->fetcher->answered_ms > f->contact_ms;
-    return is_implied ? f->fetcher->answered_ms : f->contact_ms;
+    bool is_implied = f->is_listed && f->fetcher->answered_sent_ms > f->contact_ms;
+    return is_implied ? f->fetcher->answered_sent_ms : f->contact_ms;
 }
 
 static uint64_t complete_ms(const struct mirror_fetch *f)
@@ -46,17 +46,18 @@ void progress_on_source_end(struct mirror_fetch *f, int64_t source_end)
 {
     CHECK(source_end >= 0);
 
-    uint64_t now_ms = fetch_now_ms(f->topic->mirror);
+    /* The response may have been on its way, or unread, for any time. */
+    uint64_t sent_ms = f->fetcher->sent_ms;
     f->complete_ms = complete_ms(f);
     f->is_end_current = f->current_epoch == f->source_epoch;
     if (f->is_end_current &&
         (f->sample_ms == 0 || f->partition->replica.high_watermark >= f->sample_end)) {
         f->sample_end = source_end;
-        f->sample_ms = now_ms;
+        f->sample_ms = sent_ms;
     }
     f->source_end = source_end;
     f->is_end_old = false;
-    f->contact_ms = now_ms;
+    f->contact_ms = sent_ms;
     f->is_listed = true;
     maybe_sample_tail(f);
 }

@@ -4,7 +4,8 @@
 
 #include "broker/mirror/fetch/types.h"
 
-/* A response has the source's high watermark. Call it before the fetcher's answered_ms changes. */
+/* The response to the fetcher's last fetch has the source's high watermark. Call it before
+ * answered_sent_ms changes, or unlist the partition. */
 void progress_on_source_end(struct mirror_fetch *f, int64_t source_end);
 
 /* The source's leader has told its end, so its high watermark is current from now on. */
@@ -13,7 +14,7 @@ void progress_on_current_end(struct mirror_fetch *f, int64_t source_end);
 /* The log has lost records that it had when it was complete. */
 void progress_on_truncation(struct mirror_fetch *f);
 
-/* The following responses say nothing about the partition. */
+/* Responses say nothing about the partition until its next result is used. */
 void progress_on_unlisted(struct mirror_fetch *f);
 
 /* Replaces an owned text; NULL removes it. */

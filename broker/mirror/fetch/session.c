@@ -44,6 +44,7 @@ void source_session_await_check(struct mirror_fetch *f, enum fetch_check check,
 
     f->check = check;
     if (result != NULL) {
+        progress_on_unlisted(f); /* It has changed, so the response does not confirm its old end. */
         f->held = zeroed(sizeof *f->held);
         *f->held = (struct fetch_result){result->fields, buf_ref(result->frame)};
         f->held->fields.aborted_transactions = (struct fetch_response_aborted_transaction_array){0};

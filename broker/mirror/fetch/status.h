@@ -7,7 +7,7 @@
 /* -1: unknown. */
 struct mirror_status {
     int64_t source_end;     /* The source's high watermark, contact_age_ms ago. */
-    int64_t contact_age_ms; /* Since the source last reported on this partition. */
+    int64_t contact_age_ms; /* Since the last fetch was sent that has told source_end. */
     int64_t lag_records;    /* From the high watermark here to source_end. */
     /* Records that the source has committed in this time may be missing here. It rises while
      * nothing is fetched. It is unknown only while a new leader awaits its first response with a

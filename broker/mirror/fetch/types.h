@@ -174,7 +174,7 @@ struct mirror_fetch {
     struct fetch_sent sent;
     bool is_ready;
     bool is_writing;
-    bool is_listed;  /* A response has had a result since it entered the session. */
+    bool is_listed;  /* Since it entered the session, it has had a result, and none is held. */
     bool must_leave; /* It is left out of one request. The source then reports on it again. */
     TAILQ_ENTRY(mirror_fetch) fetcher_link;
     TAILQ_ENTRY(mirror_fetch) writing_link;
@@ -214,10 +214,10 @@ struct mirror_fetch {
     uint64_t trusted_ms;       /* The longest time since current_ms at a gap that was not late. */
     uint64_t appended_ms;
     bool has_appended;
-    int64_t pass_start;    /* The source's log start offset in the last second pass. */
-    int64_t missed_offset; /* Of a record whose tombstone is missing. */
+    int64_t pass_start;        /* The source's log start offset in the last second pass. */
+    int64_t missed_offset;     /* Of a record whose tombstone is missing. */
     const char *unreadable_at; /* Or its batch is unreadable: "here", "at the source"; or NULL. */
-    char *doubt;           /* Owned. The fault of an unproved log. */
+    char *doubt;               /* Owned. The fault of an unproved log. */
 
     /* rereads.c */
     struct fetch_question question;
@@ -227,7 +227,7 @@ struct mirror_fetch {
     bool is_queued;
     TAILQ_ENTRY(mirror_fetch) reread_link;
 
-    /* progress.c. Times are 0 if unknown. */
+    /* progress.c. Times are 0 if unknown. A response has the time at which its fetch was sent. */
     int64_t source_end;
     bool is_end_current;   /* The source had committed nothing above source_end. */
     bool is_end_old;       /* It is from before a pause that has ended. */
@@ -284,9 +284,8 @@ struct source_fetcher {
     uint64_t run;
     uint64_t round_trip_ms; /* The shortest. */
     uint64_t sent_ms;
-    uint64_t last_sent_ms; /* Of the fetch before. */
-    uint64_t answered_ms;
-    uint64_t answered_sent_ms; /* When that fetch was sent. */
+    uint64_t last_sent_ms;     /* Of the fetch before. */
+    uint64_t answered_sent_ms; /* When the last fetch with a response was sent. */
     uint64_t unsettled_ms;     /* When a partition last joined, or had to wait. */
     uint64_t retry_ms;
     uint64_t late_ms; /* If it is still busy then, the leaders may have changed. */

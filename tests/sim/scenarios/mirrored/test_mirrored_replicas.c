@@ -587,10 +587,21 @@ static void copy_again(int64_t end)
     settle_for(SETTLE_MS);
 }
 
-static void hear_from_source(int64_t source_end)
+static void hear_from_source(int64_t source_end, uint64_t late_ms)
 {
-    progress_on_source_end(leader()->mirror.fetch, source_end);
-    leader()->mirror.fetch->is_listed = false; /* It has no fetcher. */
+    struct mirror_fetch *f = leader()->mirror.fetch;
+    f->fetcher = &(struct source_fetcher){.sent_ms = env_now_ms(leader()->host->env) - late_ms};
+    progress_on_source_end(f, source_end);
+    progress_on_unlisted(f);
+    f->fetcher = NULL;
+}
+
+Test(mirrored_replicas, the_lag_counts_from_the_fetch_and_not_from_its_response)
+{
+    settle_for(10000);
+    hear_from_source(0, 8000);
+    struct mirror_status status;
+    cr_assert(mirror_status_of(leader(), &status) && status.contact_age_ms == 8000);
 }
 
 /* A failover would otherwise call the new copy complete until the old one's last contact. */
@@ -598,7 +609,7 @@ Test(mirrored_replicas, the_lag_of_a_new_copy_does_not_count_from_the_old_one)
 {
     copy_compacted();
     cluster_rig_run_ms(&rig, 10000);
-    for (int i = 0; i < 2; i++) hear_from_source(21);
+    for (int i = 0; i < 2; i++) hear_from_source(21, 0);
     copy_again(15);
     struct mirror_status status;
     cr_assert(mirror_status_of(leader(), &status));
@@ -629,10 +640,10 @@ Test(mirrored_replicas, the_lag_does_not_count_from_an_uncommitted_record)
 {
     int64_t committed_ms = copy_now(0);
     settle_for(SETTLE_MS);
-    hear_from_source(5);
+    hear_from_source(5, 0);
     cr_expect_eq(status_with_tail().last_timestamp_ms, committed_ms);
 
-    hear_from_source(5);
+    hear_from_source(5, 0);
     struct mirror_status status;
     cr_assert(mirror_status_of(leader(), &status));
     cr_expect_eq(status.last_timestamp_ms, committed_ms);
