@@ -228,6 +228,15 @@ static int set_aside(struct adoption *a)
     return rc;
 }
 
+/* Returns the highest term that is known in the image's cluster. */
+static uint64_t known_term(const struct adoption *a, const struct meta_image *image)
+{
+    /* meta.properties gets the id only after the metadata are stored. */
+    const char *own_id = a->own->cluster_id[0] != 0 ? a->own->cluster_id : a->own->image.cluster_id;
+    bool is_same_cluster = strcmp(own_id, image->cluster_id) == 0;
+    return is_same_cluster && a->own->vote.term > image->term ? a->own->vote.term : image->term;
+}
+
 /* Recoveries that came after the copy have each skipped epochs and producer ids, which brokers may
  * have used since. */
 static void skip_recoveries(struct meta_image *image, uint64_t term)
@@ -241,17 +250,57 @@ static void skip_recoveries(struct meta_image *image, uint64_t term)
     }
 }
 
-static int install(struct adoption *a)
+/* Returns whether it has raised an epoch. */
+static bool skip_topic_epochs(struct meta_image *image, const struct meta_topic *other)
 {
-    uint64_t term = a->newest.term;
-    /* meta.properties gets the id only after the metadata are stored. */
-    const char *own_id = a->own->cluster_id[0] != 0 ? a->own->cluster_id : a->own->image.cluster_id;
-    bool is_same_cluster = strcmp(own_id, a->newest.cluster_id) == 0;
-    if (is_same_cluster && a->own->vote.term > term) term = a->own->vote.term;
-    skip_recoveries(&a->newest, term);
+    const struct meta_deleted *deleted = meta_deleted_find(image, other->id);
+    struct meta_topic *t = deleted != NULL ? deleted->topic : meta_topic_by_id(image, other->id);
+    bool is_raised = false;
+    for (uint32_t i = 0; t != NULL && i < t->partition_count && i < other->partition_count; i++) {
+        if (other->partitions[i].leader_epoch <= t->partitions[i].leader_epoch) continue;
+        t->partitions[i].leader_epoch = other->partitions[i].leader_epoch;
+        is_raised = true;
+    }
+    return is_raised;
+}
 
-    int rc = a->own->job.rc == -ERR_ABSENT ? fs_make_directories(a->fs, a->dir) : set_aside(a);
-    if (rc == 0) rc = files_create(a->fs, a->request->options, a->request->disk, term, &a->newest);
+static bool skip_epochs(struct meta_image *image, const struct meta_image *other)
+{
+    bool is_raised = false;
+    for (const struct meta_topic *t = other->topics_by_name; t != NULL; t = t->by_name.next)
+        is_raised |= skip_topic_epochs(image, t);
+    for (const struct meta_deleted *x = other->deleted; x != NULL; x = x->hh.next)
+        is_raised |= skip_topic_epochs(image, x->topic);
+    return is_raised;
+}
+
+/* Logs may have any leader epoch of the metadata that are given up. A mirror, a restore or a
+ * takeover can have raised it by more than a recovery skips. */
+static int skip_known_epochs(struct adoption *a, struct meta_image *image, bool *is_raised)
+{
+    int rc = 0;
+    *is_raised = skip_epochs(image, &a->own->image);
+    for (uint32_t i = 0; i < a->request->count && rc == 0; i++) {
+        struct meta_image copy = {0};
+        rc = read_copy(a, a->request->paths[i], &copy);
+        if (rc == 0) *is_raised |= skip_epochs(image, &copy);
+        meta_image_close(&copy);
+    }
+    return rc;
+}
+
+/* The controller's files stay if they are the chosen metadata, and need no change. */
+static int install(struct adoption *a, bool keeps_own)
+{
+    struct meta_image *image = keeps_own ? &a->own->image : &a->newest;
+    uint64_t term = known_term(a, image);
+    bool is_raised;
+    if (!keeps_own) skip_recoveries(image, term);
+    int rc = skip_known_epochs(a, image, &is_raised);
+    if (rc != 0 || (keeps_own && !is_raised)) return rc;
+
+    rc = a->own->job.rc == -ERR_ABSENT ? fs_make_directories(a->fs, a->dir) : set_aside(a);
+    if (rc == 0) rc = files_create(a->fs, a->request->options, a->request->disk, term, image);
     if (rc == 0) return 0;
     return fail(a, rc, "cannot write to log.dirs %s: %s; correct that and run the command again",
                 a->dir, err_text(rc));
@@ -352,7 +401,7 @@ int broker_copies_adopt(struct fs *fs, const struct broker_copies_request *reque
         strbuf_printf(report, "  the credentials of mirrors are not in a broker's copy: set them "
                               "again with `jackdaw mirror alter`\n");
     if (!request->is_confirmed) report_plan(&a, keeps_own);
-    if (request->is_confirmed && !keeps_own) rc = install(&a);
+    if (request->is_confirmed) rc = install(&a, keeps_own);
     if (rc == 0 && !keeps_own) report_diverged(&a);
 out:
     boot_free(a.own);

@@ -6,6 +6,8 @@
 
 #include "common/base/canary.h"
 #include "controller/quorum/broker_copies.h"
+#include "controller/state/files.h"
+#include "controller/state/internal.h"
 #include "proto/msg/data/produce.h"
 #include "tests/sim/scenarios/cluster_rig.h"
 #include "tests/sim/world/sim_files.h"
@@ -102,29 +104,53 @@ static void recover(struct cluster_rig *r)
     cluster_start(controller(r));
 }
 
-/* Brings the broker's file to the controller's host, as an operator would. Returns the report. */
-static const char *recover_from(struct cluster_rig *r, const char *file)
+static const char *const FETCHED[BROKERS] = {"/broker-1", "/broker-2"};
+
+static struct meta_image read_copy(struct cluster_rig *r, uint32_t broker, const char *file)
 {
-    static const char *const paths[] = {"/broker"};
-    static char text[4096];
+    struct meta_image image = {0};
     uint8_t *bytes = NULL;
     size_t size = 0;
-    stop(r, controller(r));
-    struct fs *from = sim_node_fs(r->cluster.brokers[0].node);
-    struct fs *to = sim_node_fs(controller(r)->node);
-    cr_assert_eq(fs_read_file(from, file, 1 << 24, &bytes, &size), 0);
-    cr_assert_eq(fs_make_directories(to, paths[0]), 0);
-    cr_assert_eq(fs_replace_file(to, "/broker/" META_COPY_FILE, bytes, size), 0);
+    struct fs *fs = sim_node_fs(r->cluster.brokers[broker].node);
+    cr_assert_eq(fs_read_file(fs, file, 1 << 24, &bytes, &size), 0);
+    cr_assert_eq(meta_snapshot_read(slice_of(bytes, size), &image), 0);
     free(bytes);
+    return image;
+}
+
+/* Brings the copies to the controller's host, as an operator would, and closes them. Returns the
+ * report. */
+static const char *recover_from_copies(struct cluster_rig *r, struct meta_image *copies,
+                                       uint32_t count)
+{
+    static char text[4096];
+    stop(r, controller(r));
+    struct fs *to = sim_node_fs(controller(r)->node);
+    for (uint32_t i = 0; i < count; i++) {
+        char path[64];
+        struct buf *bytes = files_snapshot_bytes(&copies[i]);
+        (void)snprintf(path, sizeof path, "%s/" META_COPY_FILE, FETCHED[i]);
+        cr_assert_eq(fs_make_directories(to, FETCHED[i]), 0);
+        cr_assert_eq(fs_replace_file(to, path, bytes->data, bytes->size), 0);
+        buf_unref(bytes);
+        meta_image_close(&copies[i]);
+    }
 
     struct controller_options o = {.node_id = CLUSTER_CONTROLLER_ID(0), .log_dir = CLUSTER_LOG_DIR};
-    struct broker_copies_request request = {&o, paths, 1, true, {{7}}};
+    struct broker_copies_request request = {&o, FETCHED, count, true, {{7}}};
     int rc = broker_copies_adopt(to, &request, &(struct strbuf){.to = text, .size = sizeof text});
     cr_assert_eq(rc, 0, "%s", text);
     cluster_start(controller(r)); /* Only the end of a process releases the lock. */
     sim_node_kill(controller(r)->node);
     recover(r);
     return text;
+}
+
+static const char *recover_from(struct cluster_rig *r, const char *file)
+{
+    stop(r, controller(r));
+    struct meta_image copy = read_copy(r, 0, file);
+    return recover_from_copies(r, &copy, 1);
 }
 
 /* ---- The brokers. ---- */
@@ -428,6 +454,63 @@ Test(cluster_restored, later_epochs_in_the_logs_are_recognized_without_a_copy)
     cr_expect_not(exists(&r, COPY_PATH));
 
     recover(&r);
+    run_brokers(&r);
+    expect_served(&r, 1);
+    cluster_rig_close(&r);
+}
+
+/* Writes a record in an epoch as high as a mirror makes it, and stops the brokers. */
+static void write_in_high_epoch(struct cluster_rig *r)
+{
+    stop_brokers(r);
+    cluster_rig_run_ms(r, 2000);
+    struct controller *c = controller(r)->controller;
+    meta_partition_find(&c->committed, r->topic_id, 0)->leader_epoch += 4 * MIRROR_EPOCH_GAP;
+    meta_partition_find(&c->tentative, r->topic_id, 0)->leader_epoch += 4 * MIRROR_EPOCH_GAP;
+    run_brokers(r);
+    const struct meta_image *image = controller_image(controller(r)->controller);
+    r->leader = (uint32_t)meta_partition_find(image, r->topic_id, 0)->leader - 1;
+    r->client.conns[r->leader].retry_ms = 0;
+    cluster_rig_write(r, 0);
+    stop_brokers(r);
+}
+
+Test(cluster_restored, a_recovery_skips_the_epochs_of_the_controller_that_it_gives_up)
+{
+    struct cluster_rig r;
+    struct backup b;
+    open_rig(&r);
+    cluster_rig_create_topic(&r, 1);
+    back_up(&r, &b);
+    stop_brokers(&r);
+    struct meta_image newer = read_copy(&r, 0, COPY_PATH);
+    restore(&r, &b);
+    recover(&r);
+    run_brokers(&r);
+    write_in_high_epoch(&r);
+
+    recover_from_copies(&r, &newer, 1);
+    run_brokers(&r);
+    expect_served(&r, 1);
+    cluster_rig_close(&r);
+}
+
+Test(cluster_restored, a_recovery_skips_the_epochs_of_a_copy_that_it_gives_up)
+{
+    struct cluster_rig r;
+    struct backup b;
+    open_rig(&r);
+    cluster_rig_create_topic(&r, 1);
+    back_up(&r, &b);
+    write_in_high_epoch(&r);
+    restore(&r, &b);
+    recover(&r);
+    sim_disk_wipe(r.cluster.brokers[0].node);
+    run_brokers(&r);
+    cr_assert_eq(count_mismatches(&r, META_MISMATCH_EPOCHS), 1);
+
+    struct meta_image copies[] = {read_copy(&r, 0, COPY_PATH), read_copy(&r, 1, COPY_PATH)};
+    cr_expect_not_null(strstr(recover_from_copies(&r, copies, 2), "metadata of " CLUSTER_LOG_DIR));
     run_brokers(&r);
     expect_served(&r, 1);
     cluster_rig_close(&r);
