@@ -224,6 +224,16 @@ bool buckets_has_listed(const struct ledger_log *log, const struct sim_object *o
     return find_listed(log, object) != NULL;
 }
 
+void buckets_note_given_up(const struct ledger_log *copy)
+{
+    for (uint32_t i = 0; i < copy->parent->listed_count; i++) {
+        const struct listed_object *o = &copy->parent->listed[i];
+        if (o->is_listed || buckets_has_listed(copy, o->object)) continue;
+        struct sim_object *own = sim_bucket_find(&copy->cluster->s3.bucket, o->object->key);
+        if (own != NULL) own->was_given_up = true;
+    }
+}
+
 static void note_adopted(struct following *f, const struct sim_object *object, int64_t end_offset)
 {
     const struct cluster_node *writer =

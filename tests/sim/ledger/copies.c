@@ -481,6 +481,18 @@ static bool is_in_log(const struct search *s, const struct ledger_entry *e)
            (p->replica.role == REPLICA_LEADER || p->replica.role == REPLICA_FOLLOWER);
 }
 
+/* The directory of a copy comes with the objects that only wait for their erasure. The requests of
+ * the original apply to those, unless the copy has come to use one. */
+static uint16_t kept_by_original(const struct search *s, const struct ledger_entry *e)
+{
+    const struct sim_object *o = s->object;
+    if (o == NULL || !o->was_given_up || !e->log->is_copy) return UINT16_MAX;
+    if (o->label != NULL || buckets_has_listed(e->log, o)) return UINT16_MAX;
+
+    const struct ledger_entry *own = ledger_find(e->log->parent, e->batch.first_id, e->base_offset);
+    return own != NULL ? asked_to_keep(own, UINT16_MAX) : UINT16_MAX;
+}
+
 static void want(void *search, struct ledger_entry *e, uint16_t records, bool is_durable)
 {
     struct search *s = search;
@@ -490,6 +502,7 @@ static void want(void *search, struct ledger_entry *e, uint16_t records, bool is
     if (s->node != NULL) asked_note_removal(e, records);
     if (note_removal(s, e)) return;
     records = is_in_log(s, e) ? asked_to_store(e, records) : asked_to_keep(e, records);
+    records &= kept_by_original(s, e);
     if (records == 0 || find_owner(s, log) == NULL) return;
     if (may_follow_misled_leader(s, e)) ledger_except(e, records, EXCEPTION_misled_leader);
 

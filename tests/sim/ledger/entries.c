@@ -204,7 +204,10 @@ void ledger_inherit_files(struct cluster *cluster, struct ledger_log *from)
 void ledger_own_objects(struct cluster *c)
 {
     for (uint32_t i = 0; i < c->ledger->log_count; i++) {
-        if (c->ledger->logs[i]->cluster == c) c->ledger->logs[i]->borrows_objects = false;
+        struct ledger_log *log = c->ledger->logs[i];
+        if (log->cluster != c || !log->borrows_objects) continue;
+        log->borrows_objects = false;
+        buckets_note_given_up(log);
     }
 }
 

@@ -314,6 +314,8 @@ void buckets_before_deletion(struct ledger *l, const struct sim_s3 *server,
 struct cluster *buckets_sender(const struct ledger *l, const struct sim_s3 *server);
 /* Returns whether a committed manifest of the log has ever listed the object. */
 bool buckets_has_listed(const struct ledger_log *log, const struct sim_object *object);
+/* Marks the objects in the new bucket of `copy` that only its original has listed, and given up. */
+void buckets_note_given_up(const struct ledger_log *copy);
 /* With the committed image of the active controller. */
 void buckets_follow_metadata(struct ledger_cluster *c, const struct meta_image *image);
 

@@ -31,6 +31,7 @@ struct sim_object {
     uint64_t mark;
     const struct sim_object *label; /* An entry of the quarantine has listed it. NULL: none has. */
     bool is_last_copy;              /* By that entry. */
+    bool was_given_up; /* By the original of a cluster, before the harness has copied it. */
     char key[];
 };
 
