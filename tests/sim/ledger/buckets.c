@@ -132,24 +132,38 @@ void ledger_takeover_names(struct ledger_log *log, uint64_t began_us)
     log->named_us = began_us;
 }
 
-/* Returns the highest end of the log's manifests that can be read. */
-static int64_t readable_end(const struct sim_bucket *b, const struct ledger_log *log)
+/* Returns whether it is in the directory of the log's partition. */
+static bool is_of_log(const struct sim_object *o, const struct ledger_log *log,
+                      enum object_kind *kind, struct object_id *id)
 {
     char part[32];
     struct remote_dir topic = layout_topic(&(struct remote_dir){"/"}, log->topic_id, 0);
     topic.text[strcspn(topic.text, ".")] = '\0';
-    (void)snprintf(part, sizeof part, "/%d/manifests/", log->number);
+    (void)snprintf(part, sizeof part, "/%d/", log->number);
+    const char *at = strstr(o->key, topic.text);
+    return at != NULL && strstr(at, part) != NULL && layout_parse_object(o->key, kind, id);
+}
+
+/* `o` has the name of a manifest. The caller closes `out`. */
+static bool read_manifest(const struct sim_object *o, struct manifest *out)
+{
+    char dir[SIM_KEY_SIZE];
+    (void)snprintf(dir, sizeof dir, "%.*s", (int)(strstr(o->key, "manifests/") - o->key), o->key);
+    return o->bytes != NULL && !o->stays_damaged &&
+           manifest_decode(buf_slice(o->bytes), dir, NULL, out) == 0;
+}
+
+/* Returns the highest end of the log's manifests that can be read. */
+static int64_t readable_end(const struct sim_bucket *b, const struct ledger_log *log)
+{
     int64_t end = 0;
     for (uint32_t i = 0; i < b->count; i++) {
-        const struct sim_object *o = b->objects[i];
-        const char *at = strstr(o->key, part);
-        if (o->bytes == NULL || o->stays_damaged || at == NULL || !strstr(o->key, topic.text))
-            continue;
+        enum object_kind kind;
+        struct object_id id;
+        if (!is_of_log(b->objects[i], log, &kind, &id) || kind != OBJECT_MANIFEST) continue;
 
-        char dir[SIM_KEY_SIZE];
         struct manifest m = {0};
-        (void)snprintf(dir, sizeof dir, "%.*s", (int)(strstr(at, "manifests/") - o->key), o->key);
-        if (manifest_decode(buf_slice(o->bytes), dir, NULL, &m) == 0 && m.end > end) end = m.end;
+        if (read_manifest(b->objects[i], &m) && m.end > end) end = m.end;
         manifest_close(&m);
     }
     return end;
@@ -172,6 +186,58 @@ void ledger_excuse_unlisted(struct cluster *c)
                 ledger_except(e, UINT16_MAX, EXCEPTION_no_witness);
         }
     }
+}
+
+/* ---- Whose objects a restore takes. ---- */
+
+static bool ends_in_quarantine(const struct sim_bucket *b, const struct manifest *m)
+{
+    if (m->objects.count == 0) return false;
+
+    const struct object_entry *last = &m->objects.items[m->objects.count - 1];
+    const struct sim_object *o = sim_bucket_find(b, manifest_key_of(m, OBJECT_DATA, last).text);
+    return o != NULL && o->is_last_copy && o->label->bytes != NULL;
+}
+
+/* Returns the highest name of the log's own manifests that a restore can use, and sets its end. */
+static struct object_id newest_own(const struct sim_bucket *b, const struct ledger_log *log,
+                                   uint64_t began_us, int64_t *end)
+{
+    struct object_id newest = {0}, id;
+    *end = 0;
+    for (uint32_t i = 0; i < b->count; i++) {
+        const struct sim_object *o = b->objects[i];
+        enum object_kind kind;
+        if (o->written_for != log->cluster || o->created_us >= began_us) continue;
+        if (!is_of_log(o, log, &kind, &id) || kind != OBJECT_MANIFEST) continue;
+        if (object_id_compare(id, newest) <= 0 || o->damage_read_us >= began_us) continue;
+
+        struct manifest m = {0};
+        if (read_manifest(o, &m) && !ends_in_quarantine(b, &m)) {
+            newest = id;
+            *end = m.end;
+        }
+        manifest_close(&m);
+    }
+    return newest;
+}
+
+int64_t buckets_outranked_from(const struct ledger_log *log, const struct cluster *other,
+                               uint64_t began_us)
+{
+    const struct sim_bucket *b = bucket_of(log->cluster);
+    int64_t own_end, from = LEDGER_NO_END;
+    struct object_id own = newest_own(b, log, began_us, &own_end);
+    for (uint32_t i = 0; i < b->count; i++) {
+        enum object_kind kind;
+        struct object_id id;
+        const struct sim_object *o = b->objects[i];
+        if (o->written_for != other || !is_of_log(o, log, &kind, &id)) continue;
+        if (object_id_compare(id, own) <= 0) continue;
+        if (kind == OBJECT_MANIFEST) return 0;
+        from = own_end; /* With --accept-loss, unlisted objects continue the manifest. */
+    }
+    return from;
 }
 
 /* ---- [owner] ---- */
@@ -427,6 +493,8 @@ void buckets_on_stored(void *ledger, const struct sim_s3 *server, const struct s
     if (strstr(object->key, "/quarantine/") == NULL) {
         /* A repeated `jackdaw restore` writes its own manifests again. */
         if (sender == NULL || !layout_parse_object(object->key, &kind, &id)) return;
+        if (object->written_for == NULL)
+            sim_bucket_find(&server->bucket, object->key)->written_for = sender;
         if (was_different && !object->is_replaced_by_fault)
             sim_violation(l->sim, "[rewritten] %s gets a second content", object->key);
         if (server->late_sent_us == 0) check_nonce(sender, &server->bucket, object->key, id.nonce);

@@ -316,6 +316,10 @@ struct cluster *buckets_sender(const struct ledger *l, const struct sim_s3 *serv
 bool buckets_has_listed(const struct ledger_log *log, const struct sim_object *object);
 /* Marks the objects in the new bucket of `copy` that only its original has listed, and given up. */
 void buckets_note_given_up(const struct ledger_log *copy);
+/* A restore takes the objects with the highest names. Returns the offset from which those may be
+ * of `other`, a second copy of the log's cluster; LEDGER_NO_END: none. */
+int64_t buckets_outranked_from(const struct ledger_log *log, const struct cluster *other,
+                               uint64_t began_us);
 /* With the committed image of the active controller. */
 void buckets_follow_metadata(struct ledger_cluster *c, const struct meta_image *image);
 

@@ -111,6 +111,37 @@ static void expect(struct ledger_entry *copy, struct ledger_entry *e, bool is_ca
         ledger_except(copy, (uint16_t)~copies_in_bucket(e, began_us), EXCEPTION_other_history);
 }
 
+/* `same` is the entry of that batch in the history that was restored; NULL: it has none. */
+static void follow_other_history(struct ledger_entry *e, const struct ledger_entry *same)
+{
+    uint16_t kept = 0;
+    if (same != NULL) {
+        kept = same->batch.records & (uint16_t)~same->asked_earlier;
+        if (!same->log->is_deleted) kept = asked_to_keep(same, same->batch.records);
+        kept = reports_omit(same, kept & (uint16_t)~same->excepted);
+        e->is_outcome_reported |= same->outcome != e->outcome;
+    }
+    ledger_except(e, (uint16_t)~kept, EXCEPTION_other_history);
+}
+
+/* A cluster uploads for a while after its clone has taken the bucket. */
+static void follow_other_copies(struct ledger_log *log, uint64_t began_us)
+{
+    const struct ledger *l = log->ledger;
+    const struct ledger_log *source = log->parent;
+    for (uint32_t i = 0; i < l->log_count; i++) {
+        const struct ledger_log *other = l->logs[i];
+        if (!may_have_objects_of(source, other)) continue;
+
+        int64_t from = buckets_outranked_from(source, other->cluster, began_us);
+        for (uint32_t k = 0; k < log->restored_count; k++) {
+            struct ledger_entry *e = log->entries[k];
+            if (e->base_offset >= from)
+                follow_other_history(e, ledger_find(other, e->batch.first_id, e->base_offset));
+        }
+    }
+}
+
 void ledger_restored(struct ledger_log *log, const struct meta_image *image, uint64_t began_us,
                      int64_t end, int64_t complete_until_ms, bool replaces)
 {
@@ -126,7 +157,10 @@ void ledger_restored(struct ledger_log *log, const struct meta_image *image, uin
             expect(e, source->entries[i], is_called_complete, began_us);
     }
     if (end > log->tier_end_max) log->tier_end_max = end;
-    if (log->is_restored) source->is_replaced |= replaces;
+    if (!log->is_restored) return;
+
+    follow_other_copies(log, began_us);
+    source->is_replaced |= replaces;
 }
 
 static uint16_t records_between(const struct ledger_entry *e, int64_t start, int64_t end)

@@ -217,6 +217,7 @@ static void give_own_bucket(struct mistake *m)
         struct sim_object *copy =
             sim_bucket_put(&c->s3.bucket, o->key, buf_slice(o->bytes), &(bool){false});
         copy->source_writer = o->writer;
+        copy->written_for = o->written_for;
     }
     ledger_own_objects(c);
 }

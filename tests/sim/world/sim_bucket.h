@@ -29,6 +29,8 @@ struct sim_object {
     /* For the oracles. */
     uint64_t damage_read_us; /* When a request has last seen damage; 0: never. */
     uint64_t mark;
+    /* The cluster that its writer had joined then. NULL: no broker has written it. */
+    const struct cluster *written_for;
     const struct sim_object *label; /* An entry of the quarantine has listed it. NULL: none has. */
     bool is_last_copy;              /* By that entry. */
     bool was_given_up; /* By the original of a cluster, before the harness has copied it. */
