@@ -410,6 +410,10 @@ void journal_clean_interrupt(struct journal *j);
 /* Everything below this offset is compacted. */
 int64_t journal_cleaned(const struct journal *j);
 
+/* Whether an offset may lack its record: the log was compacted, has appended a gap, or had records
+ * when it was opened. Only a reset ends that for certain. */
+bool journal_may_have_gaps(const struct journal *j);
+
 /* Whether the last pass ended for lack of disk space. *free_bytes: the space that was available
  * above floor_bytes. */
 bool journal_clean_was_full(const struct journal *j, uint64_t *free_bytes);

@@ -379,7 +379,6 @@ static void on_opened(struct partition *p)
     partition_advance(p, LIFE_OPENED);
     producers_set_written(&p->producers, journal_written(p->journal));
     checkpoint_state_on_opened(&p->checkpoint, journal_start(p->journal));
-    p->steps.opened_base = journal_active_base(p->journal);
     follow_on_opened(p);
     holes_on_opened(p);
     corruption_check(p); /* A corrupt batch was that of the previous journal. */

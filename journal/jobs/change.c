@@ -298,6 +298,7 @@ static unsigned change_finish(struct journal *j, struct work *w)
     int64_t end = c->end_offset;
     j->assigned = end;
     if (x->change.kind == CHANGE_RESET) j->durable = end;
+    if (x->change.kind == CHANGE_RESET) j->may_have_gaps = false;
     if (j->cleaned > end || x->change.kind == CHANGE_RESET) j->cleaned = end;
     if (j->corruption != NULL && (j->corruption->offset >= end || x->change.kind == CHANGE_RESET)) {
         journal_clear_corruption(j);

@@ -352,6 +352,11 @@ int64_t journal_cleaned(const struct journal *j)
     return j->cleaned;
 }
 
+bool journal_may_have_gaps(const struct journal *j)
+{
+    return j->may_have_gaps || j->cleaned > 0;
+}
+
 bool journal_clean_was_full(const struct journal *j, uint64_t *free_bytes)
 {
     *free_bytes = j->clean_free_bytes;

@@ -814,6 +814,7 @@ static unsigned open_finish(struct journal *j, struct work *w)
     j->remove_below = j->start;
     j->durable = o->durable;
     j->cleaned = o->options.cleaned < j->assigned ? o->options.cleaned : j->assigned;
+    j->may_have_gaps = j->assigned > j->start;
     j->epochs_dirty = o->epochs_dirty;
     j->names_dirty = o->names_dirty;
     j->parent_dirty = o->parent_dirty;

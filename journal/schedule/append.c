@@ -284,6 +284,8 @@ void journal_append(struct journal *j, struct buf *buf, uint32_t at, uint32_t si
     CHECK(size == batch_size(header));
     CHECK((uint64_t)at + size <= buf->size);
 
+    if (header->base_offset > j->assigned || header->record_count <= header->last_offset_delta)
+        j->may_have_gaps = true;
     if (must_roll(j, header, size)) {
         /* A follower of a compacted log may have to skip offsets. */
         bool skips_offsets = batch_last_offset(header) - j->assigned > INT32_MAX;

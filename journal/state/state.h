@@ -252,6 +252,7 @@ struct journal {
     struct compaction *cleaning;       /* NULL: no compaction is running. */
     int64_t cleaned;                   /* Everything below this offset is compacted. */
     struct clean_budget *clean_budget; /* Of the running compaction; NULL: no limit. */
+    bool may_have_gaps;                /* Other than those of its passes since it was opened. */
     bool is_clean_held;                /* journal_clean_is_held(). */
     bool is_swapping;
     int fail_rc;          /* journal_fail_rc(). */

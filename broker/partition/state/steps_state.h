@@ -9,7 +9,6 @@
 struct partition_steps {
     uint64_t role_ms;      /* When the role or the leader epoch last changed. */
     int64_t cleanable_end; /* The cleaner was woken for all segments below this offset. */
-    int64_t opened_base; /* The records below it were in closed segments when the log was opened. */
     uint32_t truncation_count;
     bool is_dirty;   /* In host->dirty: it has appended batches to write. */
     bool is_changed; /* In host->changed: its state, its leader or its log has changed. */

@@ -162,13 +162,15 @@ int64_t partition_compacted_below(const struct partition *p)
     int64_t cleaned = journal_cleaned(p->journal);
     if (!p->config.is_compacted) return cleaned;
 
+    /* Any committed record or marker may have caused a gap: in the log that this one was copied
+     * from, or in a pass that the checkpoint has missed. */
+    bool may_lose_committed = partition_is_rewinding(p) || partition_doubt(p) != NULL;
+    if (may_lose_committed && journal_may_have_gaps(p->journal))
+        return journal_assigned(p->journal);
+
     /* A pass that is running or was interrupted has not raised that offset. */
     int64_t limit = journal_active_base(p->journal), stable = partition_last_stable(p);
     if (stable < limit) limit = stable;
-    /* A start takes both offsets from the checkpoint, which may be older than the last pass. That
-     * pass has used only committed records, so it matters only if the log may lose such records. */
-    bool may_lose_committed = partition_is_rewinding(p) || partition_doubt(p) != NULL;
-    if (may_lose_committed && p->steps.opened_base > limit) limit = p->steps.opened_base;
     return limit > cleaned ? limit : cleaned;
 }
 

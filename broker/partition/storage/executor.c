@@ -184,10 +184,8 @@ void executor_apply(struct partition *p, struct verdict v)
     }
     p->steps.truncation_count++;
     if (v.action == VERDICT_TRUNCATE) {
-        if (v.offset < p->steps.opened_base) p->steps.opened_base = v.offset;
         truncate_log(p, &v);
     } else {
-        p->steps.opened_base = 0;
         start_again(p, &v);
     }
     partition_advance(p, LIFE_TRUNCATE);

@@ -272,6 +272,69 @@ Test(source_start, a_replica_that_moves_away_leaves_the_segment_that_spans_the_s
     cr_expect_eq(count_kept(2, ".log"), 0, "it expires");
 }
 
+/* ---- Gaps that another log's compaction has made ---- */
+
+/* Offset 13 may have replaced those in the gap. No replica here has closed a segment. */
+static void copy_gap(void)
+{
+    open_standby();
+    configure("cleanup.policy", "compact");
+    copy(12, 14);
+    WAIT(all_have(0, 14));
+    cr_assert_eq(journal_active_base(leader()->journal), 0);
+}
+
+static int64_t end_after_rewind(int64_t offset)
+{
+    ALTER(REWIND, .stop = 0);
+    struct alter_mirror_partition part = {.leader_epoch = leader()->replica.leader_epoch,
+                                          .offset = offset};
+    ALTER(REWIND_TO, .partitions = {&part, 1});
+    WAIT(leader()->mirror.state == MIRROR_COPYING && mirrored_can_append(leader()));
+    return journal_assigned(leader()->journal);
+}
+
+static void replace_leader(void)
+{
+    struct cluster_node *old = &rig.cluster.brokers[rig.leader];
+    uint32_t other = (rig.leader + 1) % BROKER_COUNT;
+    sim_node_kill(old->node);
+    cluster_rig_run_ms(&rig, 5000);
+    rig.leader =
+        (uint32_t)meta_partition_find(replica(other)->host->image, rig.topic_id, 0)->leader - 1;
+    cluster_start(old);
+    cluster_rig_run_ms(&rig, 5000);
+}
+
+Test(source_start, a_rewind_copies_a_log_again_that_has_a_gap_of_the_source)
+{
+    copy_gap();
+    cr_expect_eq(end_after_rewind(13), 0);
+    copy(0, 10);
+    WAIT(all_have(0, 10));
+    cr_expect_eq(end_after_rewind(5), 5, "the new copy has no gap");
+}
+
+Test(source_start, so_does_a_replica_that_has_copied_the_gap_from_its_leader)
+{
+    copy_gap();
+    replace_leader();
+    cr_expect_eq(end_after_rewind(13), 0);
+}
+
+Test(source_start, so_does_one_that_has_restarted_since)
+{
+    copy_gap();
+    for (uint32_t i = 0; i < BROKER_COUNT; i++) {
+        if (i == rig.leader) continue;
+        sim_node_kill(rig.cluster.brokers[i].node);
+        cluster_start(&rig.cluster.brokers[i]);
+        cluster_rig_run_ms(&rig, 5000);
+    }
+    replace_leader();
+    cr_expect_eq(end_after_rewind(13), 0);
+}
+
 /* ---- Reversals ---- */
 
 /* The source has deleted the five records of this cluster. */

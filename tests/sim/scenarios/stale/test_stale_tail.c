@@ -87,6 +87,6 @@ Test(stale_tail, a_compacted_log_is_only_truncated_although_the_tail_is_in_a_clo
     cluster_start(broker(1));
     WAIT(id_set_has(&state()->isr, 1));
     cr_expect_eq(replica(1)->steps.truncation_count, 1);
-    cr_expect_eq(replica(1)->steps.opened_base, 1, "it has started again");
+    cr_expect(journal_may_have_gaps(replica(1)->journal), "it has started again");
     cluster_rig_close(&rig);
 }
