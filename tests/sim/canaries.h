@@ -63,7 +63,7 @@
     X(clock_unchecked, ABSENCES, \
       9, "data expire by a clock that is far ahead") \
     X(tier_leaves_unended, TIERED_ABSENCES, \
-      2, "a reset loses the marker of an aborted transaction, and reads ignore that") \
+      60, "a reset loses the marker of an aborted transaction, and reads ignore that") \
     X(share_letters_wait_for_clock, SHARE_CLOCK, \
       3, "dead letters wait while the target refuses the time of a wrong clock") \
     X(share_starts_by_own_clock, SHARE_CLOCK, \
@@ -141,7 +141,7 @@
     X(last_copy_expires, MISTAKES, \
       1596, "an entry of the quarantine expires although it may be the last copy") \
     X(join_unsynced, MISTAKES_ONE_REPLICA, \
-      6, "a move deletes the synced replica before another one has synced") \
+      3, "a move deletes the synced replica before another one has synced") \
     X(trusts_term, OLD_CONTROLLERS, \
       8, "restored controllers are trusted if they have a broker's index and term") \
     X(later_epochs_ignored, OLD_CONTROLLERS, \
@@ -235,7 +235,7 @@
     X(hand_over_early, DEFAULT, \
       7, "a leader hands over to a successor that is missing the last records") \
     X(reopen_early, CUT_HANDOVERS, \
-      7, "a leader resumes appending without a response to its handover") \
+      15, "a leader resumes appending without a response to its handover") \
     X(no_epoch_fence, DEFAULT, \
       1, "fetches of another leader epoch are served (KIP-320)") \
     X(idle_unnoticed, DEFAULT, \
@@ -299,7 +299,7 @@
     X(any_partition, DEFAULT, \
       3, "batches are appended to another partition of their topic") \
     X(any_directory, RECREATIONS, \
-      9, "a same-name directory is used without checking its topic id") \
+      21, "a same-name directory is used without checking its topic id") \
     X(no_gap_grace, DEFAULT, \
       3, "a gap after a rejected batch is immediately reported as a sequence error") \
     X(remove_beyond, DEFAULT, \
