@@ -32,13 +32,17 @@ static const struct aborted_txn *next_aborted(const struct object_index *index, 
 
 /* Writes an object for the offsets from `before` to `end`. It has the markers of the aborted
  * transactions in `before`: without them, consumers would skip all later ones of those producers.
- */
+ * It also lists those that end beyond it, or a leader would commit them (open_transactions.h). */
 static struct object_entry write_filler(const struct manifest *m, const struct object_entry *before,
                                         const struct object_index *index, int64_t end,
                                         struct object_id id, struct writer *out)
 {
     struct object_builder b;
     object_builder_init(&b, before->end_offset, OBJECT_BLOCK_BYTES);
+    for (uint32_t i = 0; i < index->aborted_count; i++) {
+        if (index->aborted[i].last_offset >= before->end_offset)
+            object_builder_add_aborted(&b, &index->aborted[i]);
+    }
     while (b.end_offset < end) {
         int64_t from = b.end_offset, to = end - from > INT32_MAX ? from + INT32_MAX : end;
         int32_t epoch = epochs_of(&m->epochs, from);
@@ -47,7 +51,6 @@ static struct object_entry write_filler(const struct manifest *m, const struct o
         if (txn != NULL && txn->last_offset == from) {
             struct txn_marker marker = {.producer_id = txn->producer_id};
             log_txns_write_marker(&marker, from, epoch, before->max_timestamp_ms, out);
-            object_builder_add_aborted(&b, txn);
         } else {
             if (txn != NULL) to = txn->last_offset;
             kafka_batch_build_hole(from, to, epoch, before->max_timestamp_ms, out);

@@ -163,7 +163,7 @@ static bool take_block(struct gathered *g, const struct remote_request *q, struc
     return rest.size == 0;
 }
 
-/* Each object lists the transactions that overlap it, so earlier ones were visited already. */
+/* Those that begin below `first_min` were visited with the object before (is_same_history()). */
 static void visit_aborted(const struct object_index *index, const struct remote_request *q,
                           const struct journal_range *range, int64_t first_min)
 {
@@ -209,8 +209,10 @@ static bool lists(const struct object_index *index, const struct aborted_txn *tx
     return false;
 }
 
-/* After a reset of the log to `offset`, the marker of an aborted transaction may be lost. A client
- * would then skip its producer's later transactions, but only until the end of the response. */
+/* Whether both objects list the same aborted transactions across `offset`. If not, the response
+ * ends there. After a reset of the log, a marker may be lost, and a client would skip its
+ * producer's later transactions. After a lost object, a beginning may be, and it would get aborted
+ * records. */
 static bool is_same_history(const struct object_index *before, const struct object_index *after,
                             int64_t offset)
 {
@@ -219,6 +221,9 @@ static bool is_same_history(const struct object_index *before, const struct obje
     for (uint32_t i = 0; i < before->aborted_count; i++) {
         const struct aborted_txn *txn = &before->aborted[i];
         if (txn->last_offset >= offset && !lists(after, txn)) return false;
+    }
+    for (uint32_t i = 0; i < after->aborted_count && after->aborted[i].first_offset < offset; i++) {
+        if (!lists(before, &after->aborted[i])) return false;
     }
     return true;
 }
