@@ -22,6 +22,7 @@ void addresses_init(struct source *s)
 
     /* The shards of a cluster do not all ask the same broker. */
     s->next_address = ((uint32_t)s->all->host->options->id + s->env->actor) % s->bootstrap_count;
+    s->next_bootstrap = s->next_address;
 }
 
 static const struct source_broker *find_broker(const struct source *s, int32_t id)
@@ -72,38 +73,67 @@ static bool is_same(const struct mirror_address *a, const struct mirror_address 
     return a->port == b->port && strcmp(a->host, b->host) == 0;
 }
 
+bool addresses_is_listed(const struct source *s, const struct mirror_address *address)
+{
+    for (uint32_t i = 0; i < s->broker_count; i++) {
+        if (is_same(&s->brokers[i].address, address)) return true;
+    }
+    return false;
+}
+
 bool addresses_confirm(const struct source_link *l)
 {
     const struct source *s = l->source;
-    if (l->broker_id == SOURCE_ANY) return true;
+    if (l->listed_id < 0) return true;
 
-    const struct source_broker *own = find_broker(s, l->broker_id);
+    const struct source_broker *own = find_broker(s, l->listed_id);
     if (own != NULL) return is_same(&own->address, &l->address);
-    for (uint32_t i = 0; i < s->broker_count; i++) {
-        if (is_same(&s->brokers[i].address, &l->address)) return false;
+    return !addresses_is_listed(s, &l->address);
+}
+
+bool addresses_include_bootstrap(const struct source *s)
+{
+    struct slice list = bootstrap_of(s);
+    struct mirror_address address;
+    while (mirror_address_next(&list, &address) == 0) {
+        if (addresses_is_listed(s, &address)) return true;
     }
-    return true;
+    return false;
+}
+
+static void choose_bootstrap(struct source_link *l, uint32_t index)
+{
+    struct slice list = bootstrap_of(l->source);
+    for (uint32_t i = 0; i <= index; i++) {
+        int rc = mirror_address_next(&list, &l->address);
+        CHECK(rc == 0);
+    }
+    l->listed_id = -1;
 }
 
 bool addresses_choose(struct source_link *l)
 {
     struct source *s = l->source;
-    if (l->broker_id != SOURCE_ANY) {
-        const struct source_broker *b = find_broker(s, l->broker_id);
-        if (b != NULL) l->address = b->address;
-        return l->address.port != 0;
-    }
-    s->next_address %= s->bootstrap_count + s->broker_count;
-    if (s->next_address >= s->bootstrap_count) {
-        l->address = s->brokers[s->next_address - s->bootstrap_count].address;
+    if (l->broker_id == SOURCE_BOOTSTRAP) {
+        choose_bootstrap(l, s->next_bootstrap % s->bootstrap_count);
         return true;
     }
-    struct slice list = bootstrap_of(s);
-    for (uint32_t i = 0; i <= s->next_address; i++) {
-        int rc = mirror_address_next(&list, &l->address);
-        CHECK(rc == 0);
+    const struct source_broker *b;
+    if (l->broker_id == SOURCE_ANY) {
+        s->next_address %= s->bootstrap_count + s->broker_count;
+        if (s->next_address < s->bootstrap_count) {
+            choose_bootstrap(l, s->next_address);
+            return true;
+        }
+        b = &s->brokers[s->next_address - s->bootstrap_count];
+    } else {
+        b = find_broker(s, l->broker_id);
     }
-    return true;
+    if (b != NULL) {
+        l->address = b->address;
+        l->listed_id = b->id;
+    }
+    return l->address.port != 0;
 }
 
 uint32_t addresses_round_count(const struct source *s)

@@ -14,8 +14,14 @@ void addresses_init(struct source *s);
 struct source_failure addresses_on_metadata(struct source_link *l,
                                             const struct metadata_response *m);
 
+/* Returns whether a known broker has the address. */
+bool addresses_is_listed(const struct source *s, const struct mirror_address *address);
+
 /* Returns false if the known brokers show that the link's address is not its broker's. */
 bool addresses_confirm(const struct source_link *l);
+
+/* Returns whether a known broker has the address of a bootstrap server. */
+bool addresses_include_bootstrap(const struct source *s);
 
 /* Sets the link's address for its next connection. Returns false if there is none. */
 bool addresses_choose(struct source_link *l);

@@ -217,6 +217,7 @@ void causes_log(struct source_link *l)
     bool is_known =
         error == l->logged_error && (error == KAFKA_NONE || now_ms < l->logged_ms + LOG_AGAIN_MS);
     if (is_known || !s->logs || s->all->host->is_stopping) return;
+    if (l->broker_id == SOURCE_BOOTSTRAP) return; /* The server may have been retired. */
 
     l->logged_error = error;
     l->logged_ms = now_ms;

@@ -142,8 +142,7 @@ static struct source *source_of_lookup(struct source_request *r)
 static void end_lookup(struct source *s, const struct source_failure *failure)
 {
     for (struct source_link *l = s->links; l != NULL; l = l->hh.next) {
-        if (l->state != LINK_IDLE || TAILQ_EMPTY(&l->queued) || l->broker_id == SOURCE_ANY)
-            continue;
+        if (l->state != LINK_IDLE || TAILQ_EMPTY(&l->queued) || l->broker_id < 0) continue;
         if (addresses_choose(l))
             source_link_wake(l);
         else if (failure != NULL)
@@ -175,6 +174,37 @@ static void maybe_look_up(struct source *s)
 
     s->lookup.ops = &OPS;
     source_exchange_queue(source_link_find_or_add(s, SOURCE_ANY), &s->lookup, LOOKUP_MS);
+}
+
+/* The next connection may reach another server behind the same name. */
+static void on_rebootstrap(struct source_request *r, const void *response, struct buf *frame)
+{
+    (void)response, (void)frame;
+    struct source *s = (struct source *)(void *)((char *)r - offsetof(struct source, rebootstrap));
+    disconnect(source_link_find_or_add(s, SOURCE_BOOTSTRAP));
+}
+
+/* The server may have been retired. */
+static void on_rebootstrap_failure(struct source_request *r, int16_t error, const char *cause)
+{
+    (void)r, (void)error, (void)cause;
+}
+
+/* The known brokers may be those of a copy of the source, which list only each other. If one of
+ * them is a bootstrap server, the owners' Metadata requests reach it in turn. */
+void source_link_maybe_rebootstrap(struct source *s)
+{
+    static const struct source_ops OPS = {KAFKA_API_METADATA, METADATA_WITHOUT_CREATION,
+                                          INT16_MAX,          build_lookup,
+                                          on_rebootstrap,     on_rebootstrap_failure};
+    if (env_now_ms(s->env) < s->rebootstrap_ms || s->rebootstrap.exchange != NULL) return;
+
+    s->rebootstrap_ms = env_now_ms(s->env) + SOURCE_REBOOTSTRAP_MS;
+    if (s->broker_count == 0 || addresses_include_bootstrap(s)) return;
+
+    s->next_bootstrap++;
+    s->rebootstrap.ops = &OPS;
+    source_exchange_queue(source_link_find_or_add(s, SOURCE_BOOTSTRAP), &s->rebootstrap, LOOKUP_MS);
 }
 
 static struct source_failure failure_of_address(const struct source_link *l)
@@ -284,7 +314,8 @@ static void on_step(struct source_link *l)
     case SASL_FAILED: break;
     }
     struct source_failure f = failure_of_session(l);
-    if (f.error == KAFKA_SASL_AUTHENTICATION_FAILED) source_credentials_on_refused(l);
+    if (f.error == KAFKA_SASL_AUTHENTICATION_FAILED && l->broker_id != SOURCE_BOOTSTRAP)
+        source_credentials_on_refused(l);
     fail(l, f);
 }
 
@@ -320,7 +351,7 @@ static void dial(struct source_link *l)
     l->login->job.on_done = on_login_job;
     l->login->session.id = mirror_setting(s->settings, "client.id");
     /* KIP-1242: a newer broker checks that it is the one that is meant. */
-    if (l->broker_id != SOURCE_ANY && s->cluster_id[0] != '\0') {
+    if (l->broker_id >= 0 && s->cluster_id[0] != '\0') {
         l->login->session.cluster_id = s->cluster_id;
         l->login->session.node_id = l->broker_id;
     }
@@ -474,7 +505,7 @@ static void maybe_dial(struct source_link *l)
 
     /* A broker that cannot be reached may have moved. */
     bool is_known = addresses_choose(l);
-    if (l->broker_id != SOURCE_ANY && (!is_known || l->failure_count > 0)) maybe_look_up(l->source);
+    if (l->broker_id >= 0 && (!is_known || l->failure_count > 0)) maybe_look_up(l->source);
     if (!is_known) return;
 
     struct source_failure f = source_credentials_check_host(l);
@@ -496,10 +527,12 @@ static void maybe_renew(struct source_link *l)
     begin_session(l, false);
 }
 
-/* A broker that has lost its controllers would tell SOURCE_ANY old metadata for ever. */
+/* A broker that has lost its controllers would tell SOURCE_ANY old metadata for ever. So would
+ * the former owner of a bootstrap server's name. */
 static void maybe_rotate(struct source_link *l)
 {
-    if (l->broker_id != SOURCE_ANY || l->source->broker_count < 2) return;
+    if (l->broker_id != SOURCE_ANY) return;
+    if (l->source->broker_count < 2 && addresses_is_listed(l->source, &l->address)) return;
     if (!TAILQ_EMPTY(&l->sent) || now_of(l) < l->ready_ms + ROTATE_MS) return;
 
     disconnect(l);

@@ -22,6 +22,9 @@ void source_link_on_timeout(struct source_exchange *x);
 
 struct source_link *source_link_find_or_add(struct source *s, int32_t broker_id);
 
+/* Asks a bootstrap server for the brokers again, if that is due. No other request waits for it. */
+void source_link_maybe_rebootstrap(struct source *s);
+
 /* Closes the connection and drops the requests, without callbacks. */
 void source_link_close(struct source_link *l);
 void source_link_free(struct source_link *l);

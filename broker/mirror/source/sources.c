@@ -69,6 +69,7 @@ struct source *source_open(struct partition_host *host, const char *name, const 
     s->all = host->mirror.sources;
     s->env = host->env;
     s->logs = name != NULL;
+    s->rebootstrap_ms = env_now_ms(s->env) + SOURCE_REBOOTSTRAP_MS;
     (void)snprintf(s->label, sizeof s->label, "mirror%s%s", s->logs ? " " : "",
                    s->logs ? name : "");
     (void)snprintf(s->cluster_id, sizeof s->cluster_id, "%s", cluster_id != NULL ? cluster_id : "");
@@ -90,6 +91,7 @@ void source_send(struct source *s, struct source_request *r, const struct source
     r->ops = ops;
     source_exchange_queue(source_link_find_or_add(s, broker_id < 0 ? SOURCE_ANY : broker_id), r,
                           timeout_ms);
+    source_link_maybe_rebootstrap(s);
 }
 
 void source_cancel(struct source_request *r)

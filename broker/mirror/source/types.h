@@ -16,6 +16,8 @@
 
 #define SOURCE_DIAL_TAG 0x4d530000u
 #define SOURCE_JOB_KIND 0x4d530000u
+#define SOURCE_BOOTSTRAP (-2) /* The link that asks the bootstrap servers again. */
+#define SOURCE_REBOOTSTRAP_MS 30000
 
 TAILQ_HEAD(exchange_list, source_exchange);
 
@@ -46,8 +48,8 @@ struct source_job {
 
 /* The part of a connection that a job can use. */
 struct source_login {
-    struct source_job job;    /* First. */
-    struct source_link *link; /* NULL: the connection was closed while the job ran. */
+    struct source_job job;     /* First. */
+    struct source_link *link;  /* NULL: the connection was closed while the job ran. */
     struct count is_abandoned; /* The same for the job, which then need not wait for the KDC. */
     bool is_working;
     struct kafka_session session;
@@ -63,12 +65,14 @@ enum link_state {
     LINK_RENEWING
 };
 
-/* The requests for one of the source's brokers, or for SOURCE_ANY, and their connection. */
+/* The requests for one of the source's brokers, for SOURCE_ANY or for SOURCE_BOOTSTRAP, and their
+ * connection. */
 struct source_link {
     int32_t broker_id;
     struct source *source;
     enum link_state state;
     struct mirror_address address; /* Port 0: unknown. */
+    int32_t listed_id; /* The broker whose address that was. Negative: a bootstrap server. */
     uint64_t conn;
     struct source_login *login; /* NULL while it is IDLE. */
     uint64_t connection;        /* The number of the last one. */
@@ -130,6 +134,9 @@ struct source {
     uint32_t bootstrap_count;
     uint32_t next_address; /* For SOURCE_ANY: among the bootstrap servers, then the brokers. */
     struct source_request lookup;
+    uint32_t next_bootstrap; /* For SOURCE_BOOTSTRAP. */
+    uint64_t rebootstrap_ms;
+    struct source_request rebootstrap;
     struct source_link *links;
 
     bool is_closed;
