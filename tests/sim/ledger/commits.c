@@ -248,6 +248,7 @@ void commits_after_turn(struct ledger_cluster *c, const struct cluster_node *n, 
             s->was_idle = false;
         }
         note_replica(s->log, p);
+        if (partition_is_tiered(p)) copies_on_checkpoint(s->log, n, &p->checkpoint);
         if (p->replica.role == REPLICA_LEADER) note_assignment(s->log, &p->replica);
         if (p->replica.role == REPLICA_LEADER) read_leader(s, n, p);
         if (p->replica.role != REPLICA_LEADER) end_leadership(s, n, p);

@@ -372,9 +372,23 @@ static const struct partition *find_replica(const struct cluster_node *n,
     return NULL;
 }
 
-/* The removal of a segment below the checkpoint's start is not synced. A power failure or a copy of
- * the disk may bring the file back, and recovery removes it again. Returns whether this is such a
- * repetition. It is the same removal, which was judged the first time (oracles/README.md). */
+void copies_on_checkpoint(struct ledger_log *log, const struct cluster_node *n,
+                          const struct checkpoint_state *c)
+{
+    if (c->stored.log_start <= c->written_start) return;
+
+    uint32_t broker = 1u << n->index;
+    for (uint32_t i = 0; i < log->count; i++) {
+        struct ledger_entry *e = log->entries[i];
+        if (e->base_offset < c->written_start || e->base_offset >= c->stored.log_start) continue;
+        if ((e->removed_by & broker) == 0 && copies_in_bucket(e, UINT64_MAX) == e->batch.records)
+            e->removed_by |= broker;
+    }
+}
+
+/* Recovery removes the segments below the checkpoint's start: a crash came before their removal, or
+ * a power failure or a copy of the disk has undone it. Returns whether it completes a removal that
+ * was judged when it began (oracles/README.md). */
 static bool note_removal(const struct search *s, struct ledger_entry *e)
 {
     if (s->node == NULL || s->is_entry || !ends_with(s->what, ".log")) return false;
@@ -382,9 +396,9 @@ static bool note_removal(const struct search *s, struct ledger_entry *e)
     if (p == NULL || e->base_offset >= p->checkpoint.stored.log_start) return false;
 
     uint32_t broker = 1u << s->node->index;
-    bool is_repeated = p->state == PARTITION_OPENING && (e->removed_by & broker) != 0;
+    bool was_judged = p->state == PARTITION_OPENING && (e->removed_by & broker) != 0;
     e->removed_by |= broker;
-    return is_repeated;
+    return was_judged;
 }
 
 static bool is_in_directory_of(const struct search *s, const struct ledger_log *log)

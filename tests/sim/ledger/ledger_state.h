@@ -48,7 +48,7 @@ struct ledger_entry {
     bool was_committed;       /* Before a restore from files made it open again. */
     bool has_other_commit;    /* Aborted here, but the bucket may have its commit. */
     uint64_t fault_us;        /* When a fault last destroyed a copy; 0: never. */
-    uint32_t removed_by;      /* Bit per broker: it has removed it below its local start. */
+    uint32_t removed_by;      /* Bit per broker: its removal below the local start is judged. */
     uint16_t excused;         /* Left out by a restore that said so, or by an adoption. */
     uint16_t compacted;       /* asked_note_removal() */
     uint16_t excepted;        /* Records that may be lost, */
@@ -385,6 +385,11 @@ struct sim_watcher copies_watcher(struct ledger *l);
 uint16_t copies_in_bucket(struct ledger_entry *e, uint64_t before_us);
 /* A wrong directory that has left log.dirs again does not count: no node can find it. */
 bool copies_any_on_disk(struct ledger_entry *e);
+/* A removal begins with the write of a higher start. Notes the batches below it that the bucket has
+ * during that write. Recovery may complete their removal. */
+struct checkpoint_state;
+void copies_on_checkpoint(struct ledger_log *log, const struct cluster_node *n,
+                          const struct checkpoint_state *c);
 
 /* links.c. After each turn of a leader. */
 void links_follow_leader(struct ledger_log *log, const struct partition *leader);
