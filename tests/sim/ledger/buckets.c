@@ -270,6 +270,7 @@ static bool is_foreign(const struct cluster *c, const struct sim_object *object)
 
 struct following {
     struct ledger_log *log;
+    const struct meta_image *image;
     bool may_adopt;
     bool lacks_fork;                    /* An adoption would have left one. */
     const struct cluster *adopted_from; /* Another one that has written a newly listed object, */
@@ -311,6 +312,45 @@ static void note_adopted(struct following *f, const struct sim_object *object, i
     f->adopted_end = end_offset;
 }
 
+struct sought_object {
+    const struct sim_object *object;
+    bool is_found;
+};
+
+static void note_sought(void *sought, struct sim_object *object, int64_t end_offset)
+{
+    (void)end_offset;
+    struct sought_object *s = sought;
+    s->is_found |= object == s->object;
+}
+
+/* Returns whether the original has listed it at a position that the metadata of its copy have. The
+ * copy's own leader could have stored the same manifest, and failed before the commit. */
+static bool excuse_shared_position(const struct following *f, const struct sim_object *object,
+                                   int64_t end_offset)
+{
+    const struct ledger_log *log = f->log;
+    if (ledger_cluster(log->cluster)->copied_us == 0) return false;
+
+    const struct sim_bucket *b = bucket_of(log->cluster);
+    struct excused what = {log->cluster, log->topic, log->number, .to = end_offset};
+    struct sought_object sought = {.object = object};
+    for (uint32_t i = 0; i < b->count && !sought.is_found; i++) {
+        const struct sim_object *o = b->objects[i];
+        enum object_kind kind;
+        struct object_id id;
+        if (o->written_for == NULL || o->written_for == log->cluster) continue;
+        if (!is_of_log(o, log, &kind, &id) || kind != OBJECT_MANIFEST) continue;
+
+        struct manifest m = {0};
+        if (read_manifest(o, &m) && meta_relation_to(f->image, &m.position) == META_CONTAINS)
+            visit_listed(b, &m, note_sought, &sought);
+        what.from = m.start;
+        manifest_close(&m);
+    }
+    return sought.is_found && exception_use(EXCEPTION_shared_position, what);
+}
+
 static void note_listed(void *following, struct sim_object *object, int64_t end_offset)
 {
     struct following *f = following;
@@ -330,7 +370,10 @@ static void note_listed(void *following, struct sim_object *object, int64_t end_
         return;
     }
     if (!is_foreign(log->cluster, object)) return;
-
+    if (excuse_shared_position(f, object, end_offset)) {
+        note_adopted(f, object, end_offset);
+        return;
+    }
     sim_violation(log->ledger->sim,
                   "[mixed] %s%s-%d commits the offsets below %lld in %s, which another copy of the "
                   "cluster has written, without %s",
@@ -343,9 +386,10 @@ static struct following following_of(struct ledger_log *log, const struct meta_i
     const struct ledger_cluster *c = ledger_cluster(log->cluster);
     /* After a recovery, the manifest of a clone can pass as the cluster's own. */
     if (c->is_mixed || meta_last_recovery(image) != NULL)
-        return (struct following){.log = log, .may_adopt = true};
+        return (struct following){.log = log, .image = image, .may_adopt = true};
 
-    struct following f = {.log = log, .may_adopt = c->may_adopt, .lacks_fork = c->has_histories};
+    struct following f = {
+        .log = log, .image = image, .may_adopt = c->may_adopt, .lacks_fork = c->has_histories};
     const struct histories h =
         meta_histories(meta_partition_find(image, log->topic_id, log->number));
     for (uint32_t i = 0; i < h.count; i++) f.lacks_fork &= h.list[i].cause != HISTORY_ADOPTION;

@@ -53,6 +53,10 @@
       "Recovered controllers admit a broker that has had a replica in a copy of the cluster. The " \
       "partition may then have the copy's records.", \
       "Never, for that partition: the records stay.") \
+    X(shared_position, "[mixed]", \
+      "The original has stored a manifest after it was copied, at a position that the copy's " \
+      "metadata have. The copy adopts it like an uncommitted upload of its own.", \
+      "Never, for the objects of that manifest.") \
     X(delay_passed, "[destroyed]", \
       "After the whole `remote.delete.delay.ms`, a cluster erases objects that it cannot know" \
       " to be needed: by a copy or the original of the cluster, by a restore in another " \
