@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "broker/partition/partition.h"
+#include "common/base/grow.h"
 #include "proto/config/topic_configs.h"
 
 #define CLOCK_SLACK_MS 50 /* The balancer may note a change in a later turn. */
@@ -19,29 +20,46 @@ static bool has_prefix(struct slice text, const char *prefix)
 
 /* ---- Decisions. Times count within one term. ---- */
 
+static const struct proposal_time *find_proposal(const struct balancer_facts *f, uint64_t term,
+                                                 uint64_t index)
+{
+    for (uint32_t i = f->proposal_count; i > 0; i--) {
+        const struct proposal_time *p = &f->proposals[i - 1];
+        if (p->term == term && p->index == index) return p;
+    }
+    return NULL;
+}
+
 void balancer_note_proposals(struct oracles *o, const struct cluster_node *n)
 {
     const struct meta_image *image = controller_tentative(n->controller);
     if (o->cluster->options.first_broker_count == 0 || image == NULL) return;
 
+    struct balancer_facts *f = &o->balancer;
     uint64_t term = controller_term(n->controller);
     int64_t now_ms = (int64_t)(sim_now_us(o->cluster->sim) / 1000);
-    uint64_t index = image->index;
-    for (uint32_t i = 0; i < PROPOSALS_KEPT && index > o->committed_image.index; i++, index--) {
-        struct proposal_time *p = &o->balancer.proposals[n->index][index % PROPOSALS_KEPT];
-        if (p->term == term && p->index == index) return;
-        *p = (struct proposal_time){term, index, now_ms};
+    for (uint64_t index = image->index; index > o->committed_image.index; index--) {
+        if (find_proposal(f, term, index) != NULL) return;
+        f->proposals = grow_to(f->proposals, &f->proposal_capacity, f->proposal_count + 1,
+                               sizeof *f->proposals);
+        f->proposals[f->proposal_count++] = (struct proposal_time){term, index, now_ms};
     }
 }
 
-/* The time in a decision is that of a wall clock, which may jump. */
-static int64_t proposed_ms(const struct oracles *o, uint64_t term, uint64_t index)
+/* Returns when a committed decision was made, and forgets the proposals up to it. The time in a
+ * decision is that of a wall clock, which may jump. */
+static int64_t take_proposed_ms(struct oracles *o, uint64_t term, uint64_t index)
 {
-    for (uint32_t i = 0; i < CLUSTER_CONTROLLERS_MAX; i++) {
-        const struct proposal_time *p = &o->balancer.proposals[i][index % PROPOSALS_KEPT];
-        if (p->term == term && p->index == index) return p->at_ms;
+    struct balancer_facts *f = &o->balancer;
+    const struct proposal_time *p = find_proposal(f, term, index);
+    int64_t at_ms = p != NULL ? p->at_ms : (int64_t)(sim_now_us(o->cluster->sim) / 1000);
+
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < f->proposal_count; i++) {
+        if (f->proposals[i].index > index) f->proposals[count++] = f->proposals[i];
     }
-    return (int64_t)(sim_now_us(o->cluster->sim) / 1000);
+    f->proposal_count = count;
+    return at_ms;
 }
 
 static void check_heal(struct oracles *o, const struct meta_partition *from,
@@ -143,7 +161,7 @@ void balancer_check_decision(struct oracles *o, uint64_t term, const struct meta
     if (o->cluster->options.first_broker_count == 0) return;
 
     const struct meta_image *image = &o->committed_image;
-    int64_t at_ms = proposed_ms(o, term, image->index + 1);
+    int64_t at_ms = take_proposed_ms(o, term, image->index + 1);
     if (term != image->term) {
         for (uint32_t i = 0; i < CLUSTER_BROKERS_MAX; i++) o->balancer.away_ms[i] = at_ms;
         o->balancer.stop_ms = 0;

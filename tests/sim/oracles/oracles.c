@@ -50,6 +50,7 @@ void oracles_close(struct oracles *o)
     txn_history_close(&o->txns);
     meta_image_close(&o->committed_image);
     decision_log_close(&o->decision_log);
+    free(o->balancer.proposals);
     free(o->terms);
     free(o->decisions);
     free(o->scratch.base);

@@ -64,8 +64,6 @@ struct fencing {
     uint64_t at_ms;
 };
 
-#define PROPOSALS_KEPT 256
-
 struct proposal_time {
     uint64_t term;
     uint64_t index;
@@ -74,7 +72,9 @@ struct proposal_time {
 
 /* For balancer.h. Times are the world's, at which the active controller made a decision. */
 struct balancer_facts {
-    struct proposal_time proposals[CLUSTER_CONTROLLERS_MAX][PROPOSALS_KEPT]; /* Rings by index. */
+    struct proposal_time *proposals; /* Of all terms, until their index is committed. */
+    uint32_t proposal_count;
+    uint32_t proposal_capacity;
     int64_t away_ms[CLUSTER_BROKERS_MAX];
     bool was_drained[CLUSTER_BROKERS_MAX]; /* During its present absence. */
     int64_t stop_ms; /* The last controlled shutdown that is a step of a rolling restart. */
