@@ -183,7 +183,7 @@ static bool must_leave(const struct replica *r, const struct replica_peer *p, ui
 
 /* One proposal is in flight at a time; it may both shrink and expand the ISR. While the metadata
  * have a last known ELR, the leader proposes the unchanged ISR to confirm that it leads. It repeats
- * that rarely, because controllers of older versions never clear the last known ELR. */
+ * an accepted one rarely, because controllers of older versions never clear the last known ELR. */
 static void maybe_propose(struct replica *r, uint64_t now_ms, struct replica_effects *effects)
 {
     if (r->role != REPLICA_LEADER || r->is_proposing || now_ms < r->retry_at_ms) return;
@@ -375,6 +375,7 @@ static void on_assign(struct replica *r, const struct replica_event *e,
     r->isr = s->isr;
     if (leads_on) (void)id_set_add(&r->isr, r->options.self);
     r->elr = s->elr;
+    if (s->last_known_elr.count > 0 && !r->must_confirm) r->confirm_at_ms = 0;
     r->must_confirm = s->last_known_elr.count > 0;
     r->min_isr = e->assign.min_isr < s->replicas.count ? e->assign.min_isr : s->replicas.count;
     r->counts_durable = e->assign.counts_durable;
@@ -516,10 +517,13 @@ static void on_followed(struct replica *r, const struct replica_event *e,
 static void on_answered(struct replica *r, const struct replica_event *e,
                         struct replica_effects *effects)
 {
-    if (!r->is_proposing) return; /* The metadata came first, or the epoch has ended. */
     /* Ignores the response to an earlier proposal: the current one may still be accepted. */
     if (e->answered.proposal != r->proposal) return;
     if (e->answered.accepted) return; /* The committed state comes through the stream. */
+
+    /* The proposal has confirmed nothing. */
+    if (r->must_confirm) r->confirm_at_ms = e->now_ms + r->options.retry_ms;
+    if (!r->is_proposing) return; /* The metadata came first, or the epoch has ended. */
 
     if (r->handover == HANDOVER_PROPOSED) {
         r->was_lost |= e->answered.is_lost && !CANARY(reopen_early);

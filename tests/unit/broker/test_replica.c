@@ -149,6 +149,59 @@ Test(replica, a_leader_with_a_last_known_elr_confirms_its_leadership_once)
     cr_expect_not(tick(&r, 10000).propose_isr);
 }
 
+/* Metadata in which this broker leads alone. `last_known` is the last known ELR; 0: none. */
+static struct replica_effects assign_alone(struct replica *r, int32_t partition_epoch,
+                                           int32_t last_known, uint64_t now_ms)
+{
+    struct meta_partition state = {.leader = SELF,
+                                   .leader_epoch = 5,
+                                   .partition_epoch = partition_epoch,
+                                   .replicas = set_of(1, 2, 3),
+                                   .isr = set_of(1, 0, 0),
+                                   .last_known_elr = set_of(last_known, 0, 0)};
+    struct replica_event e = {.kind = REPLICA_ASSIGN, .now_ms = now_ms, .assigned = r->written};
+    e.assign.state = &state;
+    e.assign.min_isr = 1;
+    return step(r, e);
+}
+
+static void answer(struct replica *r, bool accepted, uint64_t now_ms)
+{
+    struct replica_event e = {.kind = REPLICA_ANSWERED, .now_ms = now_ms};
+    e.answered.proposal = r->proposal;
+    e.answered.accepted = accepted;
+    (void)step(r, e);
+}
+
+/* Another change has raised the partition epoch. Until the leader confirms, no move that adds a
+ * member of the last known ELR can be cancelled. */
+Test(replica, a_refused_confirmation_is_repeated_soon)
+{
+    struct replica r;
+    replica_init(&r, &OPTIONS, 0, 10, 0);
+    cr_assert(assign_alone(&r, 1, 2, 1000).propose_isr);
+    answer(&r, false, 1010);
+    (void)assign_alone(&r, 2, 2, 1020);
+    cr_assert(tick(&r, 1100).propose_isr, "the refusal came before the metadata");
+
+    (void)assign_alone(&r, 3, 2, 1110);
+    answer(&r, false, 1120);
+    cr_assert(tick(&r, 1200).propose_isr, "the refusal came after the metadata");
+
+    (void)assign_alone(&r, 4, 2, 1210);
+    answer(&r, true, 1220);
+    cr_expect_not(tick(&r, 1300).propose_isr, "controllers that do not forget are not flooded");
+}
+
+Test(replica, a_new_last_known_elr_is_confirmed_at_once)
+{
+    struct replica r;
+    replica_init(&r, &OPTIONS, 0, 10, 0);
+    cr_assert(assign_alone(&r, 1, 2, 1000).propose_isr);
+    cr_assert_not(assign_alone(&r, 2, 0, 1010).propose_isr);
+    cr_expect(assign_alone(&r, 3, 3, 2000).propose_isr);
+}
+
 /* Rule 7. Below min.insync.replicas, no later append would take the log to that offset. */
 Test(replica, a_follower_joins_after_a_full_disk_has_dropped_the_appends_before_the_epoch)
 {
