@@ -218,7 +218,10 @@ bool plan_copy_has_more(const struct tier_upload *u)
     const struct meta_partition *state =
         meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
     int32_t epoch = t->manifest.leader_epoch;
-    return state == NULL || epoch > state->leader_epoch || epoch < meta_unclean_epoch(state);
+    if (state == NULL || epoch > state->leader_epoch) return true;
+
+    /* A later leader may have listed the same records again, so their own epoch counts, too. */
+    return epoch < meta_unclean_epoch(state) || t->end_epoch < meta_unclean_epoch(state);
 }
 
 static bool is_wasteful(const struct partition *p, const struct meta_tier *t)
@@ -298,8 +301,6 @@ static enum tier_work choose_work(const struct tier_upload *u)
     if (t == NULL && p->tier.takeover != 0 && mode != TIER_OFF) return WORK_START;
     if (partition_has_tail_in_bucket(p)) {
         if (tier_verify_needs_repair(p)) return WORK_APPEND; /* A lost page stops a rewind. */
-        /* The tail's entry would not keep objects in the directory of a restore's source. */
-        if (!t->is_copy && mode == TIER_TIERED && may_copy_inherited(u)) return WORK_INHERIT;
         return t->is_copy ? WORK_CLEAR : WORK_REWIND;
     }
     if (partition_is_rewinding(p)) return WORK_NONE; /* The log may still have its tail. */
@@ -310,6 +311,13 @@ static enum tier_work choose_work(const struct tier_upload *u)
     /* Tiering begins with an empty list: a copy may differ from the log. */
     if (t->object_count > 0 || t->origin[0] != '\0' || u->needs_manifest) return WORK_CLEAR;
     return mode == TIER_TIERED ? WORK_TO_TIERED : WORK_NONE;
+}
+
+/* Returns whether the work gives objects of the committed manifest an entry as a last copy. */
+static bool sets_aside(const struct tier_upload *u, enum tier_work work)
+{
+    if (work == WORK_REWIND) return plan_mode(u->partition) == TIER_TIERED;
+    return (work == WORK_REPLACE || work == WORK_CLEAR) && plan_copy_has_more(u);
 }
 
 enum tier_work plan_work(const struct tier_upload *u)
@@ -323,6 +331,8 @@ enum tier_work plan_work(const struct tier_upload *u)
     enum tier_work work = choose_work(u);
     if (work != WORK_NONE && work < WORK_SEARCH) return work;
     if (u->needs_search) return WORK_SEARCH;
+    /* An entry does not keep objects in the directory of a restore's source. */
+    if (may_copy_inherited(u) && sets_aside(u, work)) work = WORK_INHERIT;
     if (u->needs_manifest && u->uploads_in_vain && (work == WORK_APPEND || work == WORK_REPLACE))
         work = WORK_MANIFEST;
     if (u->knows_bucket) return work;

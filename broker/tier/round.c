@@ -167,8 +167,8 @@ static int refuse_lost_copy(struct store_call *c, const char *why)
 static int keep_replaced(struct tier_round *r, struct store_call *c)
 {
     const struct revision *v = &r->revision;
+    if (v->is_lost && r->copy_has_more) return refuse_lost_copy(c, v->why);
     if (!set_aside_has_entry(&r->replaced)) return 0;
-    if (v->is_lost && r->work != WORK_ADOPT) return refuse_lost_copy(c, v->why);
 
     return set_aside_objects(c, &v->manifest, &r->replaced);
 }
@@ -243,8 +243,17 @@ static struct set_aside entry_of(const struct tier_round *r, enum kept_reason re
                               .to = to};
 }
 
-static void set_writer(struct manifest *m, const struct partition *p)
+/* Rule 6. */
+static bool keeps_other_history(const struct tier_round *r)
 {
+    return r->copy_has_more && !r->revision.replaces;
+}
+
+static void set_writer(struct tier_round *r)
+{
+    const struct partition *p = r->upload->partition;
+    struct manifest *m = &r->revision.manifest;
+    const struct histories loaded = m->histories;
     const struct meta_image *image = p->host->image;
     const struct meta_partition *state =
         meta_partition_find(image, p->key.topic_id, p->key.partition);
@@ -253,7 +262,7 @@ static void set_writer(struct manifest *m, const struct partition *p)
     m->generation = 0;
     if (state == NULL || !has_new_formats(p->host)) return;
 
-    m->histories = meta_histories(state);
+    m->histories = keeps_other_history(r) ? loaded : meta_histories(state);
     m->position = meta_position_of(image);
     m->generation = image->generation.number;
 }
@@ -265,7 +274,8 @@ static void set_limits(struct tier_round *r)
     struct revision *v = &r->revision;
     int64_t end = v->added.end > v->manifest.end ? v->added.end : v->manifest.end;
     v->limits = plan_limits(p, end);
-    if (t == NULL) return;
+    if (keeps_other_history(r)) v->limits.start = 0;
+    if (t == NULL || keeps_other_history(r)) return;
 
     /* The start of a log that is going to be replaced does not count. */
     if (r->adoption.is_foreign) {
@@ -290,7 +300,7 @@ static void start_finishing(struct tier_round *r)
     v->next_id = take_names(r, revision_name_count(v));
     (void)snprintf(m->topic, sizeof m->topic, "%s", p->topic);
     m->written_ms = tier_wall_ms(r->host);
-    set_writer(m, p);
+    set_writer(r);
     m->previous = v->base.manifest;
     m->high_watermark = p->replica.high_watermark;
     /* For rule 5. A new leader's high watermark may be behind. */
@@ -780,7 +790,8 @@ void round_open(struct tier_upload *u, enum tier_work work)
         r->adoption = *u->reconcile.finding;
         plan_adoption(r);
     }
-    if ((work == WORK_REPLACE || work == WORK_CLEAR) && plan_copy_has_more(u))
+    r->copy_has_more = work != WORK_ADOPT && plan_copy_has_more(u);
+    if ((work == WORK_REPLACE || work == WORK_CLEAR) && r->copy_has_more)
         r->replaced = entry_of(r, KEPT_REPLACED, true, 0, INT64_MAX);
     if (work == WORK_REWIND) r->tail = entry_of(r, KEPT_REWIND, true, 0, 0);
     TAILQ_INSERT_TAIL(&uploads->rounds, r, link);

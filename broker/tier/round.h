@@ -15,7 +15,10 @@
  *       LOADING). The metadata were lost then. Otherwise the name is that of a later leader, and
  *       the round writes nothing.
  *   (5) The first objects of a tiered log reach the local start of every follower. That may be
- * above the leader's, if the log was tiered before. Otherwise the next leader would have a gap.
+ *       above the leader's, if the log was tiered before. Otherwise the next leader would have a
+ *       gap.
+ *   (6) A copy with records that the log may lack keeps its start and its histories until it has
+ *       its entry. The log's are those of other records.
  */
 #ifndef BROKER_TIER_ROUND_H
 #define BROKER_TIER_ROUND_H
@@ -56,7 +59,8 @@ struct tier_round {
     struct set_aside tail;
     struct revision_limits own_retention; /* For `below_start`. */
     bool has_kept_below_start;
-    bool lacks_marker; /* Set by a job. */
+    bool copy_has_more; /* plan_copy_has_more() at the start. Never in an adoption. */
+    bool lacks_marker;  /* Set by a job. */
     struct tier_request request;
     struct revision revision; /* A job has it while the request is active. */
 
@@ -72,8 +76,8 @@ struct tier_round {
 
     /* Results. A round may commit and still report an error. */
     bool is_committed;
-    bool has_written;  /* It may have left objects in the bucket. */
-    bool has_skipped;  /* An inherited object could not be copied. */
+    bool has_written; /* It may have left objects in the bucket. */
+    bool has_skipped; /* An inherited object could not be copied. */
     int rc;
     char cause[STORE_CAUSE_SIZE];
     TAILQ_ENTRY(tier_round) link;

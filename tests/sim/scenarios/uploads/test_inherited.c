@@ -179,3 +179,82 @@ Test(inherited, a_restore_is_refused_if_the_committed_manifest_is_later_and_shor
     upload_rig_restore(r, CLUSTER_RIG_TOPIC, *tier(), "child");
     cr_expect_eq(tier_of("child")->end, 20);
 }
+
+/* ---- A restored copy that has more than its log ---- */
+
+static void cut_child_to_20(void)
+{
+    struct sim_node *node = r->cluster.brokers[0].node;
+    sim_node_kill(node);
+    struct fs *fs = sim_node_fs(node);
+    cr_assert_eq(fs->ops->sync_all(fs, CLUSTER_LOG_DIR), 0);
+    sim_node_power_fail(node);
+    fs = sim_node_fs(node);
+    cr_assert_eq(fs->ops->unlink(fs, CLUSTER_LOG_DIR "/child-0/00000000000000000030.log"), 0);
+    struct file *file;
+    const char *path = CLUSTER_LOG_DIR "/child-0/00000000000000000020.log";
+    cr_assert_eq(fs->ops->open(fs, path, FS_WRITE, &file), 0);
+    cr_assert_eq(fs->ops->truncate(fs, file, 0), 0);
+    fs->ops->close(fs, file);
+    cluster_start(&r->cluster.brokers[0]);
+    cluster_rig_run_ms(r, 3000);
+    r->client.conns[0].retry_ms = 0; /* The client has no turns, so its clock stands still. */
+    AWAIT(partition_access(replica_of("child")) == TIER_ACCESS_ALL);
+    cr_assert_eq(journal_assigned(replica_of("child")->journal), 20);
+}
+
+/* The child has downloaded 35 records, and loses 15 before it has uploaded its own copy. Its source
+ * then deletes the objects. The rig's topic is the child afterwards. */
+static void lose_downloaded_records(void)
+{
+    struct cluster_options o = upload_rig_options(1);
+    o.shard_count = 1; /* The rig finds both topics there. */
+    o.broker.tier.copy_bytes_per_s = 1000;
+    /* The copy may lack tombstones, so the shorter log does not download the rest. */
+    struct node_options *node = &o.broker.node;
+    (void)snprintf(node->seeds[node->seed_count++], sizeof node->seeds[0],
+                   "log.cleaner.delete.retention.ms=1");
+    upload_rig_open(r, &o, 1);
+    upload_rig_set(r, "cleanup.policy=compact remote.upload.interval.ms=200");
+    for (int key = 0; key < 35; key++) upload_rig_put(r, 0, key, false);
+    AWAIT(replica_of(CLUSTER_RIG_TOPIC)->tier.committed != NULL && tier()->end == 35);
+    upload_rig_restore(r, CLUSTER_RIG_TOPIC, *tier(), "child");
+    AWAIT(!tier_of("child")->needs_download);
+    upload_rig_set(r, "remote.log.copy.disable=true");
+    cut_child_to_20();
+    cr_assert_gt(tier_of("child")->inherited_bytes, 0);
+    r->topic_id = upload_rig_topic(r, "child")->id;
+}
+
+static void expect_readable_entry(int64_t log_end)
+{
+    AWAIT(upload_rig_count_data(r, CLUSTER_RIG_TOPIC) == 0);
+    cluster_rig_run_ms(r, 2 * UPLOAD_SWEEP_MS);
+    cr_expect_eq(tier()->end, log_end);
+    struct bucket_entries entries = upload_rig_entries(r, 0, KEPT_REPLACED);
+    cr_assert(entries.last_copy_count == 1 && entries.start == 0 && entries.end == 35);
+
+    struct kept_entry entry;
+    const struct sim_object *label = sim_bucket_find(&s3->bucket, entries.key.text);
+    cr_assert_eq(kept_decode(buf_slice(label->bytes), &entry), 0);
+    struct writer bytes = writer_with(MANIFEST_MAX_BYTES);
+    manifest_encode(&entry.manifest, &bytes);
+    struct bucket_log kept = upload_rig_read(r, entry.manifest.dir.text, writer_slice(&bytes));
+    cr_expect_eq(kept.record_count, 35);
+    writer_close(&bytes);
+    kept_entry_close(&entry);
+}
+
+Test(inherited, the_entry_of_a_replaced_copy_outlasts_the_objects_of_its_source)
+{
+    lose_downloaded_records();
+    expect_readable_entry(20);
+}
+
+Test(inherited, so_it_does_if_the_log_passes_the_copy_while_the_objects_are_copied)
+{
+    lose_downloaded_records();
+    for (int key = 35; key < 55; key++) upload_rig_put(r, 0, key, false);
+    cr_assert_gt(tier_of("child")->inherited_bytes, 0);
+    expect_readable_entry(40);
+}

@@ -353,6 +353,10 @@ int16_t upload_rig_try_restore(struct cluster_rig *r, const char *source, struct
     struct saved_partition partition = {.tier = &saved};
     struct create_topics_request_config config = {slice_of_text("remote.storage.enable"),
                                                   slice_of_text("true")};
+    if (state.is_copy) {
+        config.name = slice_of_text("cleanup.policy");
+        config.value = slice_of_text("compact");
+    }
     struct saved_topic topic = {.name = slice_of_text(name),
                                 .topic_id = upload_rig_topic(r, source)->id,
                                 .replication_factor = 1,
