@@ -325,7 +325,8 @@ static void report_plan(struct adoption *a, bool keeps_own)
                   "  what would be lost: later decisions that only other nodes have. Pass every "
                   "broker\n    that still has its disk\n" QUORUM_RECOVERY_AFTERWARDS,
                   node_of_voter(o->node_id),
-                  keeps_own ? "They include those of the brokers"
+                  keeps_own ? "They include those of the brokers. If a broker knows higher leader "
+                              "epochs,\n    the controller's files are kept in a subdirectory"
                             : "Its own files are kept in a subdirectory");
 }
 
