@@ -37,7 +37,7 @@ struct record_info {
     uint8_t producer;
     int8_t acks;
     bool is_idempotent;
-    bool is_at_offset; /* Final check: found at its acknowledged offset. */
+    bool is_at_offset;  /* Final check: found at its acknowledged offset. */
     bool was_compacted; /* A mirror's source may have removed it before the copy. */
     bool is_void;       /* It has, because its transaction was aborted. It replaces no value. */
     bool was_replaced;  /* The source had a later record of its key, which the copy may lack. */
@@ -105,6 +105,8 @@ struct part_copy {
     bool is_first_rewind;  /* Its log had its own records. */
     int64_t cut_offset;    /* Group offsets up to it may stay. */
     int64_t common_end;    /* With the source, before the cut. A new copy cuts below it. */
+    int64_t source_end;    /* Of the source's log, at the cut. */
+    int64_t objects_start; /* At the cut; 0: the log is not tiered. */
     uint32_t unchecked;    /* Bit per broker: it has not been in sync since. */
     uint64_t tail_us;      /* When such a replica was last seen, or the cut; 0: never. */
     uint32_t tail_count;   /* 0: it had not diverged. */
@@ -144,9 +146,9 @@ struct part_info {
 
 struct topic_info {
     struct uuid id;
-    char name[64]; /* A restore names an unknown topic after its directory. */
-    bool is_deleted; /* Deletion was requested. */
-    bool was_restorable; /* It has been deleted, and may have been restored. */
+    char name[64];        /* A restore names an unknown topic after its directory. */
+    bool is_deleted;      /* Deletion was requested. */
+    bool was_restorable;  /* It has been deleted, and may have been restored. */
     uint8_t mirror_state; /* enum mirror_state, in the committed metadata; 0: never mirrored. */
     uint32_t part_count;
     uint32_t parts[CLUSTER_PARTITIONS_MAX];

@@ -318,8 +318,8 @@ static int64_t start_by_size(const struct part_info *log, uint64_t limit)
 static bool was_past_retention(struct mirror_history *m, uint32_t part, int64_t start)
 {
     const struct part_info *log = &m->own->history->parts[part];
-    struct topic_limits limits = cluster_options_limits(&m->own->cluster->options,
-                                                        m->own->history->topics[log->topic].name);
+    struct topic_limits limits =
+        cluster_options_limits(&m->own->cluster->options, m->own->history->topics[log->topic].name);
     if (start > log->copy.retained_end) return false;
 
     int64_t from = m->source->history->parts[log->copy.source_part].delete_before;
@@ -402,13 +402,19 @@ struct uuid mirror_history_source_id(const struct mirror_history *m, const struc
     return is_untold && named != NULL ? named->id : t->mirror->source_topic_id;
 }
 
-/* A rewind cannot lower the start of the objects, even if the source's log ends below it. */
+/* A rewind cannot lower the start of the objects, even if the source's log ends below it. A leader
+ * can find that from the cut on, until it has copied a batch. The source may have grown when the
+ * stop is committed. */
 static bool starts_past_source(const struct mirror_history *m, const struct meta_topic *t,
                                const struct topic_info *source)
 {
+    const struct topic_info *own = history_topic(m->own->history, t->id);
     for (uint32_t i = 0; i < t->mirror->cut_count && i < source->part_count; i++) {
         const struct meta_tier *tier = t->partitions[i].tier;
+        const struct part_info *log = &m->own->history->parts[own->parts[i]];
         int64_t end = m->source->history->parts[source->parts[i]].committed_end;
+        int64_t start = log->copy.objects_start;
+        if (log->copy.source_end < start && log->committed_end <= start) end = log->copy.source_end;
         if (tier == NULL || t->mirror->cut_offsets[i] < 0 || tier->start <= end) continue;
         struct excused what = {m->own->cluster, t->name, (int32_t)i, end, tier->start};
         return exception_use(EXCEPTION_bucket_rewind, what);

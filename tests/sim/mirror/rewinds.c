@@ -293,6 +293,8 @@ static void lower_bounds(struct mirror_history *m, uint32_t part, int64_t offset
     if (log->delete_before > offset) log->delete_before = offset;
     /* A DeleteRecords request that has had no effect by now has none on the copy. */
     if (log->delete_before > log->copy.seen_start) log->delete_before = log->copy.seen_start;
+    log->copy.source_end = m->source->history->parts[log->copy.source_part].committed_end;
+    log->copy.objects_start = tier != NULL ? tier->start : 0;
     if (tier == NULL) return;
 
     if (log->delete_before < tier->start) log->delete_before = tier->start;

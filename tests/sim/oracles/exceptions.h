@@ -142,7 +142,8 @@
     X(bucket_rewind, "[stopped], [stable], `mirror verify`", \
       "A rewind cannot lower the start of the objects or copy deleted records again. It keeps a" \
       " transaction that spans its cut as the source has ended it.", \
-      "When the source's log start has passed those offsets.") \
+      "When the source's log start has passed those offsets; for [stopped], with the first" \
+      " copied batch.") \
     X(mirror_gap, "[stable]", \
       "At a gap, a tiered mirror commits its new start before it resets its log. No record can " \
       "be read meanwhile.", \
