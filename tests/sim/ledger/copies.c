@@ -319,8 +319,9 @@ static bool was_overtaken_by_fault(const struct search *s, const struct ledger_e
         s->node != NULL && sim_disk_stalled_until_us(s->node->node) + DECISION_US > now_us;
     if (was_stalled) window_us += o->fault_length_ms * 1000ull;
     if (s->node == NULL) window_us += (o->tier.timeout_ms + o->tier.faults.late_max_ms) * 1000ull;
-    return e->fault_us > 0 &&
-           (e->fault_us + window_us > now_us || e->fault_us >= sent_us(s->ledger));
+    /* A check may have found the object before the fault, and report that after it. */
+    uint64_t from_us = e->found_us > e->fault_us ? e->found_us : e->fault_us;
+    return e->fault_us > 0 && (from_us + window_us > now_us || e->fault_us >= sent_us(s->ledger));
 }
 
 /* The upload of a round that has stored no manifest. Deleted objects keep their keys. */
@@ -719,11 +720,19 @@ static void on_fault(void *ledger, const struct sim_inode *inode, bool spares_du
     walk_tree(&(struct walk){ledger, note_fault, &spares_durable, 0, UINT64_MAX}, inode);
 }
 
+static void note_object_fault(void *found_us, struct ledger_entry *e, uint16_t records,
+                              bool is_durable)
+{
+    note_fault(&(bool){false}, e, records, is_durable);
+    if (e->found_us < *(uint64_t *)found_us) e->found_us = *(uint64_t *)found_us;
+}
+
 void ledger_before_object_fault(struct cluster *c, const struct sim_object *object)
 {
     CHECK(object->bytes != NULL);
-    walk_bytes(&(struct walk){c->ledger, note_fault, &(bool){false}, 0, UINT64_MAX},
-               buf_slice(object->bytes), NULL);
+    walk_bytes(
+        &(struct walk){c->ledger, note_object_fault, &(uint64_t){object->found_us}, 0, UINT64_MAX},
+        buf_slice(object->bytes), NULL);
 }
 
 void ledger_before_flip(struct ledger_log *log, int64_t base_offset)

@@ -48,6 +48,7 @@ struct ledger_entry {
     bool was_committed;       /* Before a restore from files made it open again. */
     bool has_other_commit;    /* Aborted here, but the bucket may have its commit. */
     uint64_t fault_us;        /* When a fault last destroyed a copy; 0: never. */
+    uint64_t found_us;        /* The found_us of its object, when a fault destroyed that. */
     uint32_t removed_by;      /* Bit per broker: its removal below the local start is judged. */
     uint16_t excused;         /* Left out by a restore that said so, or by an adoption. */
     uint16_t compacted;       /* asked_note_removal() */

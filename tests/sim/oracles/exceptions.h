@@ -19,7 +19,8 @@
 #define EXCEPTIONS(X) \
     X(late_fault, "[destroyed]", \
       "A fault has destroyed the other copy after the product had decided to delete this one.", \
-      "1.5 s later, or after a stalled disk or a request to the bucket.") \
+      "1.5 s later, or after a stalled disk or a request to the bucket. If a job has found the " \
+      "object before the fault, the time counts from the end of that job.") \
     X(flipped_copy, "[destroyed]", \
       "The only other copy has a flipped bit. The product relies on a copy until it has read " \
       "it.", \

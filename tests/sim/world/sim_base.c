@@ -410,6 +410,7 @@ void sim_close(struct sim *sim)
         free(sim->hosts[i]->broken);
         free(sim->hosts[i]);
     }
+    free(sim->job_ends);
     free(sim->heap);
     free(sim);
 }

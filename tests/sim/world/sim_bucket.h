@@ -28,6 +28,7 @@ struct sim_object {
     uint64_t damaged_bit;
     /* For the oracles. */
     uint64_t damage_read_us; /* When a request has last seen damage; 0: never. */
+    uint64_t found_us;       /* The latest end of a job that has read or listed it; 0: none. */
     uint64_t mark;
     /* The cluster that its writer had joined then. NULL: no broker has written it. */
     const struct cluster *written_for;

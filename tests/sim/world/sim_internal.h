@@ -299,6 +299,10 @@ struct sim {
     uint32_t copy_count;
     uint32_t birth_count;
     struct sim_watcher watcher;
+    bool is_in_job;
+    uint64_t **job_ends; /* sim_note_job_end(), of the job that runs. */
+    uint32_t job_end_count;
+    uint32_t job_end_capacity;
     char violation[1024];
     struct env_event events[ENV_EVENTS_MAX]; /* Of the turn that runs. */
 };
@@ -336,6 +340,8 @@ void sim_actor_event(struct sim_actor *actor, const struct env_event *event);
 void sim_actor_wake(struct sim_actor *actor, uint64_t at_us);
 /* sim_jobs.c */
 void sim_submit_op(struct env *env, struct job *job);
+/* Raises *end_us to the time at which the running job reports its result, if a job runs. */
+void sim_note_job_end(struct sim *sim, uint64_t *end_us);
 void sim_on_lane(struct sim_node *node, uint32_t lane);
 void sim_lanes_kick(struct sim_node *node);
 void sim_lanes_drop(struct sim_node *node, bool may_run);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/check.h"
+#include "tests/sim/world/grown.h"
 #include "tests/sim/world/sim_internal.h"
 
 #define POOL_THREADS 4
@@ -137,6 +138,24 @@ void sim_submit_op(struct env *env, struct job *job)
     lane_schedule(node, lane, at + sim_draw(&node->sim->disk, node->sim->options.job_delay));
 }
 
+void sim_note_job_end(struct sim *sim, uint64_t *end_us)
+{
+    if (!sim->is_in_job) return;
+
+    sim->job_ends =
+        grown32(sim->job_ends, sim->job_end_count, &sim->job_end_capacity, sizeof sim->job_ends[0]);
+    sim->job_ends[sim->job_end_count++] = end_us;
+}
+
+static void end_job(struct sim *sim, uint64_t done_us)
+{
+    for (uint32_t i = 0; i < sim->job_end_count; i++) {
+        if (*sim->job_ends[i] < done_us) *sim->job_ends[i] = done_us;
+    }
+    sim->job_end_count = 0;
+    sim->is_in_job = false;
+}
+
 void sim_on_lane(struct sim_node *node, uint32_t number)
 {
     struct sim *sim = node->sim;
@@ -158,6 +177,7 @@ void sim_on_lane(struct sim_node *node, uint32_t number)
     struct sim_actor *actor = work->actor;
     free(work);
     node->fs.cost_us = 0;
+    sim->is_in_job = true;
     job->run(&node->fs.fs, job);
     CHECK(job->rc <= 0);
     sim->counts.jobs++;
@@ -167,6 +187,7 @@ void sim_on_lane(struct sim_node *node, uint32_t number)
     uint64_t done = lane->free_at_us + sim_draw(&sim->disk, sim->options.job_done_delay);
     if (done < lane->done_at_us) done = lane->done_at_us;
     lane->done_at_us = done;
+    end_job(sim, done);
     sim_put(sim, (struct sim_item){.time_us = done,
                                    .kind = ITEM_JOB_DONE,
                                    .incarnation = node->incarnation,

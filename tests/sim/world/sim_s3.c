@@ -204,6 +204,7 @@ static int get_object(struct sim_s3 *s, const struct s3_request *q)
     }
     if (object == NULL || object->damage == DAMAGE_LOST) return fail(s, 404, "NoSuchKey");
 
+    sim_note_job_end(s->sim, &object->found_us);
     struct slice bytes = buf_slice(object->bytes);
     uint64_t damaged_at = object->damaged_bit / 8;
     if (object->damage == DAMAGE_SHORT) bytes.size = damaged_at;
@@ -262,7 +263,7 @@ static int list_objects(struct sim_s3 *s, const struct s3_request *q)
     s->counts.lists++;
     put_text(s, "<ListBucketResult>");
     for (uint32_t count = 0; index < s->bucket.count; index++) {
-        const struct sim_object *o = s->bucket.objects[index];
+        struct sim_object *o = s->bucket.objects[index];
         if (!has_prefix(o->key, prefix)) break;
         if (o->bytes == NULL || (directory[0] != '\0' && has_prefix(o->key, directory))) continue;
         if (count++ == s->page_keys) {
@@ -277,6 +278,7 @@ static int list_objects(struct sim_s3 *s, const struct s3_request *q)
             put_text(s, "<CommonPrefixes><Prefix>%s</Prefix></CommonPrefixes>", directory);
             continue;
         }
+        sim_note_job_end(s->sim, &o->found_us);
         char date[32];
         time_t seconds = (SIM_WALL_START_MS + (int64_t)(o->written_us / US_PER_MS)) / 1000;
         (void)strftime(date, sizeof date, "%FT%T.000Z", gmtime_r(&seconds, &(struct tm){0}));
