@@ -30,14 +30,25 @@ struct tier_finding {
     bool is_final;  /* The leader may act on it: rules 4 and 8. */
 };
 
+/* The markers of the transactions at the tier end: rule 9. */
+struct tier_markers {
+    int64_t tier_end;
+    int64_t log_end; /* After the markers. */
+    bool are_unwritten;
+    /* The rest counts only while they are. */
+    struct open_transaction *transactions; /* Owned. */
+    uint32_t truncation_count;             /* Of the partition when they were appended. */
+    uint32_t drop_count;
+    uint64_t retry_due_ms;
+};
+
 struct tier_reconcile {
     uint64_t began_ms; /* 0: it has not begun. */
     int64_t takeover;  /* p->tier.takeover at that time. */
     bool is_done;
     bool is_proposed; /* The state that says so has no result yet. */
     bool has_found_later;
-    int64_t marked_end;  /* The tier end whose transactions have got their markers. */
-    int64_t markers_end; /* The log end after those. */
+    struct tier_markers markers;
 
     bool is_queued; /* In tier_uploads.unsearched. */
     TAILQ_ENTRY(tier_upload) link;
@@ -90,9 +101,9 @@ struct tier_upload {
     uint32_t failure_count; /* Of consecutive rounds. */
     uint64_t retry_due_ms;
     bool uploads_in_vain; /* The last round has left objects, and failed for a lasting reason. */
-    char *cause;      /* Of the last round's failure; NULL: none. Owned. */
-    char *lost_cause; /* Why an inherited object cannot be copied; NULL: none. Owned. */
-    int64_t lost_end; /* Its end offset. */
+    char *cause;          /* Of the last round's failure; NULL: none. Owned. */
+    char *lost_cause;     /* Why an inherited object cannot be copied; NULL: none. Owned. */
+    int64_t lost_end;     /* Its end offset. */
     struct tier_reconcile reconcile;
 
     struct timer sweep;

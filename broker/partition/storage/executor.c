@@ -222,6 +222,7 @@ void executor_remove_segments(struct partition *p)
 
 void executor_drop_unwritten(struct partition *p)
 {
+    p->steps.drop_count++;
     (void)journal_truncate(p->journal, journal_assigned(p->journal));
 }
 

@@ -19,6 +19,7 @@
 #define PATIENCE_MS 5000 /* Of rule 2. */
 #define RETRY_MS 100
 #define LEASE_RETRY_MS 1000
+#define FULL_RETRY_MS 1000
 #define SEARCHES_PER_THREAD 2u
 
 static uint64_t now_of(const struct tier_upload *u)
@@ -57,7 +58,7 @@ static bool may_lack_markers(const struct tier_upload *u)
     const struct partition *p = u->partition;
     const struct meta_tier *t = p->tier.committed;
     if (t == NULL || t->is_copy || t->object_count == 0 || partition_is_mirrored(p)) return false;
-    if (u->reconcile.marked_end == t->end) return false;
+    if (u->reconcile.markers.tier_end == t->end) return false;
 
     int64_t first_open = producers_first_open(&p->producers);
     return journal_start(p->journal) == t->end || (first_open >= 0 && first_open < t->end);
@@ -91,6 +92,26 @@ static void end_transactions(struct partition *p, struct open_transaction *all)
         if (x->outcome != OPEN_NONE && !is_known)
             end_transaction(p, x->producer_id, x->outcome == OPEN_COMMITTED);
     }
+}
+
+static void append_markers(struct tier_upload *u)
+{
+    struct partition *p = u->partition;
+    struct tier_markers *m = &u->reconcile.markers;
+    int64_t end = journal_assigned(p->journal);
+    end_transactions(p, m->transactions);
+    m->log_end = journal_assigned(p->journal);
+    m->are_unwritten = m->log_end > end;
+    m->truncation_count = p->steps.truncation_count;
+    m->drop_count = p->steps.drop_count;
+    m->retry_due_ms = now_of(u) + FULL_RETRY_MS;
+    if (!m->are_unwritten) open_transactions_close(&m->transactions);
+}
+
+static void forget_markers(struct tier_markers *m)
+{
+    open_transactions_close(&m->transactions);
+    *m = (struct tier_markers){0};
 }
 
 /* ---- The verdict ---- */
@@ -167,8 +188,8 @@ static struct bucket_facts facts_of(const struct partition *p, const struct meta
     f.match = history_compare(&own, &other);
     f.has_histories = found->manifest.histories.count > 0;
     /* A mirror's log has the leader epochs of its source. */
-    f.is_from_files = f.has_histories && !partition_is_mirrored(p) &&
-                      p->host->log_dirs != NULL && !p->host->log_dirs->dirs[p->dir].is_witness;
+    f.is_from_files = f.has_histories && !partition_is_mirrored(p) && p->host->log_dirs != NULL &&
+                      !p->host->log_dirs->dirs[p->dir].is_witness;
     bool may_undo_cut = plan_may_undo_cut(p, found->summary.manifest);
     f.is_prefix = !may_undo_cut && is_prefix_of_copy(p, &found->manifest);
     f.may_adopt = !p->is_internal && !may_undo_cut && !s->has_entry &&
@@ -299,10 +320,14 @@ static bool maybe_end_transactions(struct tier_upload *u, struct tier_search *s,
     if (!s->needs_transactions || finding->adopts || (has_more && !finding->is_final)) return true;
     if (!produce_may_append(p)) return false;
 
-    if (s->transactions_rc == 0 && !CANARY(tier_leaves_unended))
-        end_transactions(p, s->transactions);
-    u->reconcile.marked_end = s->revision.base.end;
-    u->reconcile.markers_end = journal_assigned(p->journal);
+    struct tier_markers *m = &u->reconcile.markers;
+    forget_markers(m);
+    m->tier_end = s->revision.base.end;
+    if (s->transactions_rc != 0 || CANARY(tier_leaves_unended)) return true;
+
+    m->transactions = s->transactions;
+    s->transactions = NULL;
+    append_markers(u);
     return true;
 }
 
@@ -458,6 +483,7 @@ void reconcile_on_round(struct tier_upload *u)
 void reconcile_detach(struct tier_upload *u)
 {
     forget_search(u);
+    forget_markers(&u->reconcile.markers);
     free(u->reconcile.cause);
     u->reconcile = (struct tier_reconcile){0};
 }
@@ -638,7 +664,7 @@ static void finish(struct tier_upload *u)
     struct tier_reconcile *x = &u->reconcile;
     const struct tier_finding *finding = x->finding;
     const struct meta_tier *t = p->tier.committed;
-    if (p->replica.high_watermark < x->markers_end) return;
+    if (x->markers.are_unwritten || p->replica.high_watermark < x->markers.log_end) return;
 
     /* A restore takes the manifest with the highest name. */
     if (object_id_compare(finding->highest, t != NULL ? t->manifest : (struct object_id){0}) > 0) {
@@ -661,7 +687,7 @@ static void finish(struct tier_upload *u)
     check_now(u);
 }
 
-/* Rules 1 and 6. */
+/* Rules 1, 6 and 9. */
 static void update_access(struct tier_upload *u, bool may_act, struct reconcile_step *out)
 {
     struct partition *p = u->partition;
@@ -673,8 +699,9 @@ static void update_access(struct tier_upload *u, bool may_act, struct reconcile_
     } else if (f->is_foreign || (has_more && (f->adopts || may_adopt_later))) {
         refuse_writes(u, f->found.end, may_act, out);
     } else if (!f->adopts || p->tier.takeover == 0) {
+        bool waits = u->reconcile.markers.are_unwritten && partition_access(p) != TIER_ACCESS_ALL;
         u->reconcile.has_found_later = false;
-        set_access(p, TIER_ACCESS_ALL);
+        set_access(p, waits ? TIER_ACCESS_READ : TIER_ACCESS_ALL);
     }
 }
 
@@ -721,7 +748,8 @@ static bool needs_search(struct tier_upload *u, bool is_owner)
 static void maybe_queue(struct tier_upload *u, bool is_due, struct reconcile_step *out)
 {
     const struct tier_reconcile *x = &u->reconcile;
-    if (is_due && x->retry_due_ms > now_of(u)) out->due_ms = x->retry_due_ms;
+    if (is_due && x->retry_due_ms > now_of(u) && x->retry_due_ms < out->due_ms)
+        out->due_ms = x->retry_due_ms;
     set_queued(u, is_due && x->search == NULL && x->retry_due_ms <= now_of(u));
     if (!is_due || x->cause == NULL) return;
 
@@ -757,6 +785,26 @@ static void settle_confirmation(struct tier_upload *u)
     x->confirming = (struct object_id){0};
 }
 
+/* Rule 9. */
+static void settle_markers(struct tier_upload *u, struct reconcile_step *out)
+{
+    const struct partition *p = u->partition;
+    const struct meta_tier *t = p->tier.committed;
+    struct tier_markers *m = &u->reconcile.markers;
+    if (!m->are_unwritten) return;
+
+    if (t == NULL || t->end != m->tier_end || p->steps.truncation_count != m->truncation_count) {
+        forget_markers(m);
+        forget_search(u);
+    } else if (p->steps.drop_count != m->drop_count) {
+        if (m->retry_due_ms <= now_of(u) && produce_may_append(p)) append_markers(u);
+    } else if (journal_written(p->journal) >= m->log_end) {
+        m->are_unwritten = false;
+        open_transactions_close(&m->transactions);
+    }
+    if (m->are_unwritten) out->due_ms = now_of(u) + RETRY_MS;
+}
+
 bool reconcile_advance(struct tier_upload *u, bool is_asked, struct reconcile_step *out)
 {
     struct partition *p = u->partition;
@@ -766,6 +814,7 @@ bool reconcile_advance(struct tier_upload *u, bool is_asked, struct reconcile_st
     *out = (struct reconcile_step){.due_ms = ENV_NEVER};
     settle_proposal(u);
     settle_confirmation(u);
+    settle_markers(u, out);
     if (reconcile_is_done(u) && !is_asked) {
         x->began_ms = 0;
         if (!x->wants_trial) forget_search(u);

@@ -25,6 +25,8 @@
  *   (8) A manifest of a later leader epoch may be a successor's, even while this leader has its
  *       lease. It is set aside only if the controller has accepted a state from this leader since
  *       it was first read. A round does the same before an adoption (round.h, rule 4).
+ *   (9) Writes also wait until the markers are written, because a full disk may drop them. They
+ *       are then appended again. A later marker would end those transactions in a mirror.
  */
 #ifndef BROKER_TIER_RECOVERY_RECONCILE_H
 #define BROKER_TIER_RECOVERY_RECONCILE_H

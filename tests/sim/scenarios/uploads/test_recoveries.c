@@ -309,12 +309,16 @@ static uint32_t read_committed(char markers[8])
     return count;
 }
 
-/* The producer that has aborted commits two records. All this ends up only in the bucket. */
-static void commit_after_a_lost_disk(void)
+static void lose_disk(void)
 {
     wipe(r->cluster.brokers[0].node);
     cluster_rig_run_ms(r, 3000);
     start_broker(0);
+}
+
+/* The producer that has aborted commits two records. All this ends up only in the bucket. */
+static void commit_again(void)
+{
     cluster_rig_run_ms(r, 3000);
     AWAIT(has_leader() && partition_access(first()) == TIER_ACCESS_ALL);
     struct record_batch_header next = {
@@ -338,7 +342,31 @@ static void commit_after_a_lost_disk(void)
 Test(recoveries, a_reset_ends_the_transactions_at_the_tier_end_as_they_have_ended)
 {
     open_with_cut_transactions(1);
-    commit_after_a_lost_disk();
+    lose_disk();
+    commit_again();
+    char markers[8];
+    cr_expect_eq(read_committed(markers), 3);
+    cr_expect_str_eq(markers, "ACC");
+}
+
+Test(recoveries, markers_that_a_full_disk_has_dropped_are_appended_again_before_any_write)
+{
+    open_with_cut_transactions(1);
+    lose_disk();
+    for (int i = 0; !has_leader() || journal_assigned(first()->journal) != 12; i++) {
+        cr_assert_lt(i, 2000000);
+        cluster_rig_run_us(r, 10);
+    }
+    cr_assert_eq(journal_written(first()->journal), 10);
+    struct sim_node *node = r->cluster.brokers[0].node;
+    sim_disk_limit(node, 1);
+    cluster_rig_run_ms(r, 10000);
+    cr_assert_eq(journal_written(first()->journal), 10);
+    cr_expect_eq(partition_access(first()), TIER_ACCESS_READ);
+    cr_expect_lt(sim_counts(r->cluster.sim)->full_errors, 500, "it pauses between its attempts");
+
+    sim_disk_limit(node, r->cluster.options.world.disk_bytes);
+    commit_again();
     char markers[8];
     cr_expect_eq(read_committed(markers), 3);
     cr_expect_str_eq(markers, "ACC");
@@ -348,7 +376,8 @@ Test(recoveries, a_bucket_that_lacks_an_abort_marker_hides_no_later_transaction)
 {
     open_with_cut_transactions(1);
     canary_active = CANARY_tier_trusts_metadata;
-    commit_after_a_lost_disk();
+    lose_disk();
+    commit_again();
     char markers[8];
     cr_expect_eq(read_committed(markers), 3);
     cr_expect_str_eq(markers, "C");
