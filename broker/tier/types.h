@@ -28,6 +28,8 @@ struct tier_finding {
     bool sets_aside;
     bool downloads; /* The compacted log is a prefix of the committed copy. */
     bool is_final;  /* The leader may act on it: rules 4 and 8. */
+
+    bool has_transactions; /* The search has looked for those at the tier end. */
 };
 
 /* The markers of the transactions at the tier end: rule 9. */
@@ -49,6 +51,8 @@ struct tier_reconcile {
     bool is_proposed; /* The state that says so has no result yet. */
     bool has_found_later;
     struct tier_markers markers;
+    int64_t known_end;               /* Rule 10: the log knows the producers below this tier end. */
+    uint32_t known_truncation_count; /* Of the partition when that was found. */
 
     bool is_queued; /* In tier_uploads.unsearched. */
     TAILQ_ENTRY(tier_upload) link;

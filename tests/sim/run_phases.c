@@ -1,5 +1,6 @@
 #include "tests/sim/run_phases.h"
 
+#include "broker/partition/steps/tier.h"
 #include "common/base/check.h"
 #include "tests/sim/balance_phase.h"
 #include "tests/sim/faults/absences.h"
@@ -223,6 +224,28 @@ static void rewind_consumers(struct run *r, bool is_partial)
     for (uint32_t i = 0; i < r->consumer_count; i++) consumer_rewind(r->consumers[i], is_partial);
 }
 
+static bool has_leader_without_markers(const struct run *r)
+{
+    for (uint32_t i = 0; i < r->history.part_count; i++) {
+        const struct part_info *part = &r->history.parts[i];
+        for (uint32_t k = 0; k < r->cluster.options.broker_count; k++) {
+            const struct partition *p = cluster_replica(
+                &r->cluster.brokers[k], r->history.topics[part->topic].id, part->number);
+            if (p != NULL && partition_leads(p) && partition_awaits_markers(p)) return true;
+        }
+    }
+    return false;
+}
+
+/* After the loss of a log, only the bucket has the outcomes that transactions wait for. */
+static bool has_converged_in_outage(struct run *r)
+{
+    if (r->txn_producer_count > 0 && r->cluster.s3.outage != OUTAGE_NONE &&
+        has_leader_without_markers(r))
+        store_faults_end(&r->store_faults, false);
+    return run_has_converged(r);
+}
+
 /* With tiered storage, the store may be down meanwhile. Each consumer then has partitions that need
  * it, and others that do not. */
 static bool converge(struct run *r)
@@ -234,7 +257,8 @@ static bool converge(struct run *r)
         rewind_consumers(r, is_down);
     }
     const char *what = is_down ? "[outage] convergence" : "[liveness] convergence";
-    if (!run_until(r, run_has_converged, CONVERGE_MAX_MS, what)) return false;
+    if (!run_until(r, is_down ? has_converged_in_outage : run_has_converged, CONVERGE_MAX_MS, what))
+        return false;
     if (!is_down) return true;
 
     if (!run_until(r, run_has_read_local_records, DRAIN_MAX_MS, "[outage] reading")) return false;

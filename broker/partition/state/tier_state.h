@@ -54,6 +54,7 @@ struct partition_tier {
     struct tier_times times;
     int64_t takeover; /* remote.log.storage.takeover.generation, if `committed` lacks it; else 0. */
     bool keeps_bucket; /* For that takeover, remote.log.storage.takeover.keep is "bucket". */
+    bool may_lack_markers; /* Of transactions that it does not know. Counts while `access` does. */
     enum tier_access access;
     int32_t access_epoch;           /* In other leader epochs, the access is undecided. */
     struct meta_tier *committed;    /* A copy from the image (steps/tier.h). */

@@ -93,6 +93,13 @@ static inline enum tier_access partition_access(const struct partition *p)
     return p->tier.access_epoch == p->replica.leader_epoch ? p->tier.access : TIER_ACCESS_UNDECIDED;
 }
 
+/* Returns whether the transactions of unknown producers wait, although other writes do not. */
+static inline bool partition_awaits_markers(const struct partition *p)
+{
+    return p->tier.may_lack_markers && partition_needs_reconciling(p) &&
+           partition_access(p) == TIER_ACCESS_ALL;
+}
+
 /* Returns the first offset that was written meanwhile; INT64_MAX: none. */
 static inline int64_t partition_unreconciled_from(const struct partition *p)
 {

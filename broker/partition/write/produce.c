@@ -539,6 +539,21 @@ static bool refuse_in_doubt(struct partition *p, struct op *op)
     return true;
 }
 
+/* Rule 10 of broker/tier/recovery/reconcile.h. */
+static bool may_precede_lost_marker(const struct partition *p, const struct op *op)
+{
+    if (!partition_awaits_markers(p) || CANARY(tier_joins_histories)) return false;
+
+    const struct marker_request *request = op->produce.marker;
+    if (request != NULL)
+        return producers_transaction(&p->producers, request->marker.producer_id).epoch < 0;
+
+    struct record_batch_header header;
+    if (kafka_batch_peek(op->produce.records, &header) != BATCH_OK) return false;
+    return batch_is_transactional(&header) &&
+           producers_transaction(&p->producers, header.producer_id).epoch < 0;
+}
+
 static void produce(struct partition *p, struct op *op, bool is_verified)
 {
     int16_t error = check_leader(p, op);
@@ -551,6 +566,11 @@ static void produce(struct partition *p, struct op *op, bool is_verified)
         return;
     }
     maybe_abort_promoted(p);
+    if (may_precede_lost_marker(p, op)) {
+        op->produce.why = "transactions wait until the leader has read the end of the bucket";
+        refuse_for_now(p, op, KAFKA_NOT_ENOUGH_REPLICAS);
+        return;
+    }
     if (producer_lookup_takes(p, op, is_verified)) return;
 
     if (op->produce.marker != NULL) {

@@ -64,6 +64,42 @@ static bool may_lack_markers(const struct tier_upload *u)
     return journal_start(p->journal) == t->end || (first_open >= 0 && first_open < t->end);
 }
 
+/* A reset to the tier end leaves no producer from before it, and no record from before the
+ * election. Local retention may bring the log start there, too. */
+static bool has_state_from_before(const struct partition *p, int64_t tier_end)
+{
+    if (journal_start(p->journal) != tier_end) return true;
+    if (journal_assigned(p->journal) > tier_end && partition_unreconciled_from(p) > tier_end)
+        return true;
+
+    uint32_t count;
+    struct producer_state *known = producers_list(&p->producers, &count);
+    bool has_older = false;
+    for (uint32_t i = 0; i < count && !has_older; i++) {
+        int64_t last = producers_last_offset(&p->producers, known[i].id);
+        has_older = last >= 0 && last < tier_end;
+    }
+    free(known);
+    return has_older;
+}
+
+/* Rule 10. */
+static bool may_lack_unknown_markers(struct tier_upload *u)
+{
+    const struct partition *p = u->partition;
+    struct tier_reconcile *x = &u->reconcile;
+    if (x->markers.are_unwritten) return true;
+    if (reconcile_is_done(u) || !may_lack_markers(u)) return false;
+
+    int64_t end = p->tier.committed->end;
+    if (x->known_end == end && x->known_truncation_count == p->steps.truncation_count) return false;
+    if (!has_state_from_before(p, end)) return true;
+
+    x->known_end = end;
+    x->known_truncation_count = p->steps.truncation_count;
+    return false;
+}
+
 static void end_transaction(struct partition *p, int64_t producer_id, bool is_commit)
 {
     log_burst(p->host->env, LOG_INFO,
@@ -233,6 +269,7 @@ static struct tier_finding *finding_from(const struct partition *p,
     x->common_end = verdict.common_end;
     x->version = s->revision.base.version;
     x->generation = s->generation;
+    x->has_transactions = s->needs_transactions;
     x->is_lost = f->is_lost;
     x->adopts = verdict.action == BUCKET_ADOPT;
     x->is_foreign = verdict.fork == TIER_FORK_ADOPT;
@@ -739,6 +776,9 @@ static bool needs_search(struct tier_upload *u, bool is_owner)
     const struct meta_tier *t = p->tier.committed;
     if (x->finding != NULL && x->finding->version != (t != NULL ? t->version : 0)) forget_search(u);
     if (x->finding == NULL) return true;
+    /* Local retention may have reached the tier end since. */
+    if (p->tier.may_lack_markers && !x->finding->has_transactions && may_lack_markers(u))
+        return true;
 
     bool has_run_on = tier_bucket_is_behind(p->host) &&
                       x->finding->generation != p->host->tier.uploads->bucket.highest.number;
@@ -815,6 +855,7 @@ bool reconcile_advance(struct tier_upload *u, bool is_asked, struct reconcile_st
     settle_proposal(u);
     settle_confirmation(u);
     settle_markers(u, out);
+    p->tier.may_lack_markers = may_lack_unknown_markers(u);
     if (reconcile_is_done(u) && !is_asked) {
         x->began_ms = 0;
         if (!x->wants_trial) forget_search(u);

@@ -27,6 +27,9 @@
  *       it was first read. A round does the same before an adoption (round.h, rule 4).
  *   (9) Writes also wait until the markers are written, because a full disk may drop them. They
  *       are then appended again. A later marker would end those transactions in a mirror.
+ *  (10) So where rules 1 and 2 accept writes before that, a log that may have been reset refuses
+ *       the transactional batches and markers of each producer that it does not know. The open
+ *       transactions that it knows are in doubt (in_doubt.h).
  */
 #ifndef BROKER_TIER_RECOVERY_RECONCILE_H
 #define BROKER_TIER_RECOVERY_RECONCILE_H

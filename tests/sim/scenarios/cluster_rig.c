@@ -19,6 +19,7 @@
 #include "proto/msg/groups/offset_commit.h"
 #include "proto/msg/groups/offset_fetch.h"
 #include "proto/msg/mirror/alter_mirror.h"
+#include "proto/msg/transactions/write_txn_markers.h"
 
 #define LIMIT_MS 60000
 #define SETTLE_MS 1000
@@ -109,6 +110,10 @@ static int16_t take_response(struct cluster_rig *r, int16_t api, const void *mes
         const struct offset_commit_response_partition *part = topic->partitions.items;
         return part->error_code;
     }
+    if (api == KAFKA_API_WRITE_TXN_MARKERS) {
+        const struct write_txn_markers_response *a = message;
+        return a->markers.items->topics.items->partitions.items->error_code;
+    }
     if (api != KAFKA_API_OFFSET_FETCH) return take_admin_response(api, message);
     const struct offset_fetch_response *a = message;
     const struct offset_fetch_response_group *group = a->groups.items;
@@ -185,6 +190,19 @@ void cluster_rig_write(struct cluster_rig *r, int32_t partition)
     cluster_rig_produce(r, partition);
     int16_t error = cluster_rig_await(r);
     cr_assert_eq(error, KAFKA_NONE, "error %d at %d ms", error, (int)cluster_rig_now_ms(r));
+}
+
+int16_t cluster_rig_commit(struct cluster_rig *r, int64_t producer_id)
+{
+    int32_t number = 0;
+    struct txn_topic topic = {slice_of_text(CLUSTER_RIG_TOPIC), {&number, 1}};
+    struct write_txn_marker m = {.producer_id = producer_id,
+                                 .producer_epoch = 4,
+                                 .transaction_result = true,
+                                 .leader_epoch = -1,
+                                 .topics = {&topic, 1}};
+    cluster_rig_send(r, KAFKA_API_WRITE_TXN_MARKERS, &(struct write_txn_markers_request){{&m, 1}});
+    return cluster_rig_await(r);
 }
 
 void cluster_rig_send_create(struct cluster_rig *r, uint32_t partition_count)

@@ -47,6 +47,8 @@ void cluster_rig_send(struct cluster_rig *r, int16_t api, const void *message);
 void cluster_rig_produce(struct cluster_rig *r, int32_t partition);
 /* The same, and runs until it is acknowledged. */
 void cluster_rig_write(struct cluster_rig *r, int32_t partition);
+/* Sends a commit marker with producer epoch 4 to partition 0, and returns its error. */
+int16_t cluster_rig_commit(struct cluster_rig *r, int64_t producer_id);
 /* Runs until all requests have a response. Returns the first error in them. */
 int16_t cluster_rig_await(struct cluster_rig *r);
 

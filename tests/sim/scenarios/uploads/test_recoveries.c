@@ -372,6 +372,40 @@ Test(recoveries, markers_that_a_full_disk_has_dropped_are_appended_again_before_
     cr_expect_str_eq(markers, "ACC");
 }
 
+/* In a mirror, the first marker of a producer would end its transaction. */
+Test(recoveries, no_later_marker_precedes_a_lost_one_while_the_store_is_down)
+{
+    open_with_cut_transactions(1);
+    s3->outage = OUTAGE_HANGS;
+    lose_disk();
+    AWAIT(has_leader() && try_to_write() == KAFKA_NONE);
+    cr_expect_eq(cluster_rig_commit(r, ABORTS), KAFKA_NOT_ENOUGH_REPLICAS);
+
+    s3->outage = OUTAGE_NONE;
+    AWAIT(cluster_rig_commit(r, ABORTS) == KAFKA_NONE);
+    upload_rig_fill(r, 0, 12);
+    upload_rig_set(r, "local.retention.bytes=1");
+    cluster_rig_run_ms(r, LIMIT_MS);
+    AWAIT(journal_start(first()->journal) > 15);
+    char markers[8];
+    cr_expect(read_committed(markers) == 1 && strcmp(markers, "ACC") == 0, "%s", markers);
+}
+
+Test(recoveries, transactions_do_not_wait_for_the_store_if_retention_has_emptied_the_log)
+{
+    open_with(1, ENABLE);
+    write_in_transaction(COMMITS, 0);
+    produce_end_transaction(first(), COMMITS, true);
+    upload_rig_fill(r, 0, 10);
+    upload_rig_set(r, "local.retention.bytes=1");
+    AWAIT(tier() != NULL && tier()->end > 0 && journal_start(first()->journal) == tier()->end);
+    s3->outage = OUTAGE_HANGS;
+    restart_brokers(reboot);
+    AWAIT(try_to_write() == KAFKA_NONE);
+    cr_assert(partition_needs_reconciling(first()));
+    cr_expect_eq(cluster_rig_commit(r, ABORTS), KAFKA_NONE);
+}
+
 Test(recoveries, a_bucket_that_lacks_an_abort_marker_hides_no_later_transaction)
 {
     open_with_cut_transactions(1);
