@@ -72,6 +72,15 @@ static int64_t equal_end(const struct candidate_log *a, const struct candidate_l
     return -1;
 }
 
+/* Returns whether `other` is known to have the last record of `chosen`, and later ones. */
+static bool continues(const struct candidate_log *other, const struct candidate_log *chosen)
+{
+    if (chosen->epoch < 0 || !ends_later(other, chosen)) return false;
+
+    const struct candidate_log a = with_epochs(other), b = with_epochs(chosen);
+    return other->epoch == chosen->epoch || equal_end(&a, &b) >= chosen->end;
+}
+
 /* `chosen` does not rank below `other`. */
 static bool replaces(const struct meta_partition *p, const struct candidate_log *other,
                      const struct candidate_log *chosen)
@@ -124,6 +133,13 @@ const struct candidate_log *best_log(const struct meta_partition *p,
     for (uint32_t i = 1; i < count; i++) {
         if (CANARY(shortest) ? ends_later(chosen, ranked[i]) : replaces(p, ranked[i], chosen))
             chosen = ranked[i];
+    }
+    /* A log that has lost against an earlier choice may continue this one. */
+    for (uint32_t i = 0; i < count && !CANARY(shortest);) {
+        const struct candidate_log *other = ranked[i++];
+        if (!continues(other, chosen)) continue;
+        chosen = other;
+        i = 0;
     }
     /* This comes last, because an empty log cannot show that another one continues it. */
     for (uint32_t i = 0; i < count; i++) {

@@ -17,9 +17,10 @@
  *
  *   (1) If the replica that was in sync last lost nothing, the result has all committed records.
  *   (2) If it has lost its end, the result has at least its remaining committed records.
+ *   (3) No log is known to continue the result.
  *
- * Neither holds if such a copy has a stale tail of the later epoch. No choice is always right then
- * (tests/search/partition/README.md).
+ * (1) and (2) fail if such a copy has a stale tail of the later epoch. No choice is always right
+ * then (tests/search/partition/README.md).
  */
 #ifndef PROTO_META_BEST_LOG_H
 #define PROTO_META_BEST_LOG_H
@@ -41,7 +42,7 @@ struct candidate_log {
     int64_t end;
     int64_t high_watermark;
     struct histories histories; /* As history_of_log() returns them. */
-    uint32_t epoch_count; /* 0: the log is empty, or its broker runs an earlier release. */
+    uint32_t epoch_count;       /* 0: the log is empty, or its broker runs an earlier release. */
     struct log_epoch epochs[LOG_EPOCHS_MAX]; /* Ascending. */
 };
 
@@ -68,7 +69,7 @@ struct best_log_fork {
     struct histories parent;
     enum history_cause cause;
     int64_t offset;
-    int64_t trim; /* Of the new history. */
+    int64_t trim;                   /* Of the new history. */
     struct inherited_epochs epochs; /* The last ones of the log (trim.h). */
 };
 

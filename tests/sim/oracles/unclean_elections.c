@@ -66,7 +66,10 @@ bool log_continues(const struct partition *longer, const struct partition *short
     int32_t epoch = partition_last_epoch(shorter);
     if (journal_written(longer->journal) <= end || partition_last_epoch(longer) < 0) return false;
     if (epoch < 0 || epoch == partition_last_epoch(longer)) return true;
-    return epochs_of(journal_epochs(longer->journal), end - 1) == epoch;
+    if (epochs_of(journal_epochs(longer->journal), end - 1) != epoch) return false;
+
+    struct log_epoch reported[LOG_EPOCHS_MAX];
+    return partition_last_epochs(longer, reported) > 0 && reported[0].epoch <= epoch;
 }
 
 /* Returns NULL unless the registered process has that log open. */

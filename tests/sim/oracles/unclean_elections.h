@@ -37,7 +37,9 @@ struct unclean_watch {
 
 struct partition;
 
-/* Returns whether a log has the last record of another one, and later records. */
+/* Returns whether a log has the last record of another one, and later records. That record must be
+ * in one of the epochs that the log reports: otherwise the controller cannot tell the later records
+ * from a stale tail (best_log.h). */
 bool log_continues(const struct partition *longer, const struct partition *shorter);
 
 /* After each turn of a controller. */

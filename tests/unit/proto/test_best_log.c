@@ -74,6 +74,8 @@ Test(best_log, has_the_most_committed_records)
         {"records after the expired ones are supplied", {"___", "111|1", ""}, "22 13", 0, 2},
         {"a stale tail of many epochs loses", {"0", "1234567888", ""}, "28 19", 0, 1},
         {"also one of more than are reported", {"00", "01234567888", ""}, "28 19", 0, 1},
+        {"a third log shows that it is no stale tail", {"0", "012345678", "01"}, "39 29 19", 0, 2},
+        {"a log that has lost continues the winner", {"01", "0222", "02|"}, "33 23 14", 0, 2},
         {"without exits, the later epoch wins", {"111", "2", "11"}, "", 0, 2},
         {"the preferred replica wins a tie", {"1", "11", "11"}, "12 23 34", 0, 2},
     };
