@@ -50,17 +50,24 @@ bool reads_ends_at_cut(const struct partition *p, const struct op *op, struct ep
     return true;
 }
 
+/* Returns the epoch that may go on past the written end; -1: unknown. Earlier ones have ended.
+ * The journal knows no epoch below its start, so it is not asked for the record before the end. */
+static int32_t open_epoch(const struct partition *p, int64_t end)
+{
+    int32_t epoch = epochs_of(journal_epochs(p->journal), end);
+    if (epoch >= 0 || !partition_is_tiered(p)) return epoch;
+
+    return end == p->tier.committed->end ? p->tier.committed->end_epoch : -1;
+}
+
 bool reads_awaits_mirror(const struct partition *p, const struct op *op)
 {
     if (!partition_is_mirrored(p) || !is_of_consumer(op) || CANARY(mirror_reports_truncation))
         return false;
     if (reads_ends_at_cut(p, op, &(struct epoch_end){0})) return false;
 
-    /* The last epoch that is written may go on past the end. Earlier ones have ended. */
     int64_t end = journal_written(p->journal);
-    int32_t last = end < journal_assigned(p->journal)
-                       ? epochs_of(journal_epochs(p->journal), end - 1)
-                       : partition_last_epoch(p);
+    int32_t last = open_epoch(p, end);
     if (op->group->kind == OP_EPOCH_END)
         return op->epoch_end.asked >= 0 && op->epoch_end.asked >= last;
 

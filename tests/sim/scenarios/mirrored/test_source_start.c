@@ -1,9 +1,11 @@
 /* Another cluster's deletions, the records that a reversal keeps, and the fence of a switch. */
 #include <criterion/criterion.h>
 
+#include "broker/partition/read/reads.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/tier_commit.h"
+#include "broker/partition/storage/executor.h"
 #include "broker/quarantine/quarantine.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
@@ -508,6 +510,45 @@ Test(tiered_source_start, the_own_retention_ends_with_the_kept_records)
     int64_t start = partition_log_start(leader());
     for (int i = 0; i < 10; i++) copy_and_upload(10);
     cr_expect_eq(partition_log_start(leader()), start, "the source has deleted nothing more");
+}
+
+/* ---- Consumers of an empty local log ---- */
+
+/* The local log is empty after epoch 3. No time passes, so the next batch is not written. */
+static void expect_open_from(int32_t next_epoch)
+{
+    int64_t end = journal_written(leader()->journal);
+    SOURCE_COPY(leader(), .offset = end, .epoch = next_epoch);
+    cr_assert_eq(journal_start(leader()->journal), journal_written(leader()->journal));
+
+    struct op_group asks = {.kind = OP_EPOCH_END, .replica_id = OP_OF_CONSUMER};
+    struct op_group fetches = {.kind = OP_FETCH, .replica_id = OP_OF_CONSUMER};
+    for (int32_t epoch = 0; epoch <= next_epoch + 1; epoch++) {
+        struct op ask = {.group = &asks, .epoch_end.asked = epoch};
+        struct op fetch = {.group = &fetches, .fetch = {.offset = end + 2, .last_epoch = epoch}};
+        cr_expect_eq(reads_awaits_mirror(leader(), &ask), epoch >= next_epoch, "%d", epoch);
+        cr_expect_eq(reads_awaits_mirror(leader(), &fetch), epoch >= next_epoch, "%d", epoch);
+    }
+}
+
+Test(source_start, deleted_epochs_have_ended_while_the_next_batch_is_written)
+{
+    open_standby();
+    delete_at_source(10);
+    WAIT(all_have(10, 10));
+    expect_open_from(3);
+}
+
+Test(tiered_source_start, uploaded_epochs_have_ended_while_the_next_batch_is_written)
+{
+    reverse(0);
+    ALTER(FOLLOW, .is_retention_covered = true);
+    copy_and_upload(10);
+    executor_apply(leader(),
+                   verdict_start_again(REASON_BEHIND_LEADER, 10, proof_of_all(PROOF_REQUESTED)));
+    wake();
+    WAIT(journal_start(leader()->journal) == 10 && mirrored_can_append(leader()));
+    expect_open_from(5);
 }
 
 /* ---- The fence ---- */
