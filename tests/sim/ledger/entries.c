@@ -355,6 +355,7 @@ void ledger_after_turn(struct cluster *c, struct sim_node *node, uint32_t actor)
         restores_follow_recoveries(c, controller_image(n->controller));
     if (n->is_broker && actor > 0) commits_after_turn(ledger_cluster(c), n, actor - 1);
     if (n->is_broker && actor > 0) alarms_after_turn(n, actor - 1);
+    if (n->is_broker && actor > 0) failovers_after_turn(ledger_cluster(c), n, actor - 1);
     if (n->is_broker) asked_follow_clock(n);
 }
 

@@ -243,6 +243,7 @@ struct ledger_cluster {
     uint64_t planned_us;      /* When the dry run of its takeover began; 0: none applies. */
     /* The original's generation of the bucket at `copied_us`. Only an owner advances it. */
     uint64_t copied_generation;
+    uint64_t asked_copy_us; /* When its mirror was last connected to a copy of the source. */
     bool needs_takeover;
     bool may_adopt; /* It may continue after the objects of another copy of the cluster. */
     bool is_mixed;  /* A broker has joined another copy of it. */
@@ -391,6 +392,9 @@ bool copies_any_on_disk(struct ledger_entry *e);
 struct checkpoint_state;
 void copies_on_checkpoint(struct ledger_log *log, const struct cluster_node *n,
                           const struct checkpoint_state *c);
+
+/* failovers.c */
+void failovers_after_turn(struct ledger_cluster *c, const struct cluster_node *n, uint32_t shard);
 
 /* links.c. After each turn of a leader. */
 void links_follow_leader(struct ledger_log *log, const struct partition *leader);

@@ -87,6 +87,10 @@
       "A failover lacks the records of the source's new leader, because the mirror has followed" \
       " a deposed one that still ran.", \
       "After 30 s.") \
+    X(copied_source, "[unreported]", \
+      "A failover lacks records that a copy of the source lacks, too. The mirror was connected " \
+      "to that copy at the time that the failover names, or later.", \
+      "When the mirror has left the copy.") \
     X(unknown_fork, "[wide]", \
       "A log has missed a fork of its history, and the report begins at the offset of that fork. " \
       "The records may be equal for longer, but no log that has reported proves it. After a " \
