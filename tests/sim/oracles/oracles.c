@@ -68,10 +68,20 @@ struct reading {
     int64_t log_start;
 };
 
+/* One turn can commit a batch and delete it, as after a pause. Its file is still there. A mirror's
+ * history already continues at the new start (mirror_history.c). */
+static bool continues_history(const struct reading *r, const struct record_batch_header *header)
+{
+    const struct part_info *log = &r->o->history->parts[r->part];
+    bool is_copy = log->copy.is_mirrored || header->partition_leader_epoch < log->copy.own_epoch;
+    return !r->is_internal && !is_copy && header->base_offset == log->committed_end;
+}
+
 static bool visit_batch(void *arg, struct slice batch, const struct record_batch_header *header)
 {
     struct reading *r = arg;
-    if (batch_last_offset(header) < r->log_start) return true; /* Deleted, but still open. */
+    bool is_deleted = batch_last_offset(header) < r->log_start;
+    if (is_deleted && !continues_history(r, header)) return true;
     if (r->is_corrupt && kafka_batch_check_crc(batch) != BATCH_OK) return true;
     if (r->is_internal) {
         if (mirror_history_share_batch(r->o->mirror, r->part, header))
