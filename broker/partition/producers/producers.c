@@ -280,6 +280,11 @@ void producers_clear_mirrored(struct producers *p)
     p->cleared_epoch = p->promoted_epoch;
 }
 
+bool producers_is_after_promotion(const struct producers *p, int64_t id)
+{
+    return p->cleared_epoch >= p->promoted_epoch && producers_has_batches(p, id);
+}
+
 void producers_observe(void *producers, const struct record_batch_header *header,
                        struct slice batch)
 {

@@ -88,6 +88,9 @@ int64_t producers_note_marker(struct producers *p, const struct record_batch_hea
  * stay, with producer epoch 0 and no coordinator epoch, so their abort markers fence nobody. */
 void producers_clear_mirrored(struct producers *p);
 
+/* Returns whether the producer has a batch in memory that was appended after that was done. */
+bool producers_is_after_promotion(const struct producers *p, int64_t id);
+
 struct producer_txn {
     int16_t epoch;             /* -1: the producer is unknown or evicted. */
     int32_t coordinator_epoch; /* Of its last marker; -1: none. */

@@ -322,7 +322,8 @@ static void maybe_abort_promoted(struct partition *p)
     int64_t limit = in_doubt_offset_of_epoch(p, p->producers.promoted_epoch), id;
     while ((id = producers_first_open_id(&p->producers)) >= 0) {
         struct producer_txn open = producers_transaction(&p->producers, id);
-        if (open.first_offset >= limit) return;
+        /* An empty log has no epochs, so its limit may be too high. */
+        if (open.first_offset >= limit || producers_is_after_promotion(&p->producers, id)) return;
 
         log_warn(p->host->env,
                  "%s-%d: aborting the transaction of producer %lld at offset %lld: it was open "

@@ -105,10 +105,8 @@ static void check_marker(struct txn_history *t, uint32_t part, const struct txn_
                       excused_part(h, part, span->first_offset, marker->base_offset));
         return;
     }
-    /* In an empty promoted log, a leader cannot tell which transactions are the source's. In a
-     * restored topic, it aborts a span that has no records left. */
-    bool is_empty = log->copy.own_epoch > 0 && marker->base_offset <= log->delete_before;
-    is_empty |= h->topics[log->topic].was_restorable && span->last_offset < log->delete_before;
+    /* In a restored topic, a leader aborts a span that has no records left. */
+    bool is_empty = h->topics[log->topic].was_restorable && span->last_offset < log->delete_before;
     if (!marker->is_commit && is_empty) {
         if (txn_history_find(t, span->txn)->wants_commit)
             exception_use(EXCEPTION_deleted_transaction,

@@ -6,6 +6,7 @@
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/tier_commit.h"
 #include "broker/partition/storage/executor.h"
+#include "broker/partition/write/produce.h"
 #include "broker/quarantine/quarantine.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
@@ -201,6 +202,43 @@ Test(source_start, what_the_source_deletes_waits_in_the_quarantine_also_after_a_
     cr_expect(totals.count == 1 && totals.last_copy_count == 0);
     cluster_rig_run_ms(&rig, EXPIRY_MS);
     for (uint32_t i = 0; i < BROKER_COUNT; i++) cr_expect_eq(count_kept(i, ".log"), 0);
+}
+
+/* The rig has no transaction that a coordinator could verify. */
+static void begin_transaction(int64_t producer_id)
+{
+    struct writer out = writer_with(1000);
+    source_batch_write(
+        (struct source_batch){.producer_id = producer_id, .kind = SOURCE_TRANSACTIONAL}, &out);
+    struct buf *batch = buf_of(writer_slice(&out));
+    writer_close(&out);
+    int64_t end;
+    cr_assert_eq(partition_append_internal(leader(), batch, &end), KAFKA_NONE);
+    buf_unref(batch);
+    wake();
+}
+
+Test(source_start, a_new_leader_of_an_empty_log_aborts_no_transaction_from_after_the_promotion)
+{
+    open_standby();
+    SOURCE_COPY(leader(), .offset = 10, .epoch = 3, .producer_id = 7, .kind = SOURCE_TRANSACTIONAL);
+    wake();
+    ALTER(PROMOTE, .stop = 0);
+    WAIT(all_have(0, 12));
+    begin_transaction(7);
+    cr_assert_eq(trim(14), KAFKA_NONE);
+    WAIT(all_have(14, 14));
+
+    sim_node_kill(rig.cluster.brokers[rig.leader].node);
+    uint32_t old = rig.leader;
+    WAIT(partition_leads(replica((old + 1) % BROKER_COUNT)) ||
+         partition_leads(replica((old + 2) % BROKER_COUNT)));
+    cluster_rig_run_ms(&rig, 1000);
+    for (uint32_t i = 1; i < BROKER_COUNT; i++) {
+        const struct partition *p = replica((old + i) % BROKER_COUNT);
+        cr_expect_eq(journal_assigned(p->journal), 14);
+        cr_expect_eq(producers_first_open(&p->producers), 12);
+    }
 }
 
 Test(source_start, canary_the_source_destroys_the_copy)
