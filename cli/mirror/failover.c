@@ -22,6 +22,7 @@ struct probed {
     struct ends ends;
     int64_t ends_ms;     /* When the source was asked for them. */
     int64_t progress_ms; /* When the leaders here were asked. */
+    const char *sign;    /* What shows that the source runs; NULL: nothing. */
 };
 
 /* The broker that probes may be the only one without a route to the source. */
@@ -38,7 +39,7 @@ static bool has_contact(const struct cutover *x, uint64_t within_ms)
 }
 
 /* Finds whether the source runs, and then reads the progress again. Returns an exit status. */
-static int probe(struct cutover *x, struct probed *p, bool *runs)
+static int probe(struct cutover *x, struct probed *p)
 {
     struct mirror_command *c = x->command;
     struct admin *s = &c->source;
@@ -47,16 +48,20 @@ static int probe(struct cutover *x, struct probed *p, bool *runs)
     uint64_t began_ms = clock_ms();
     if (s->timeout_ms > PROBE_MS) s->timeout_ms = PROBE_MS;
     p->ends_ms = clock_wall_ms();
-    *runs = ends_read(&p->ends, c, &x->mirrors, 0) || p->ends.offsets != NULL;
-    if (!*runs && s->has_failed_here && !c->force) return command_fail_at(c, s);
-    if (*runs && c->force && !c->dry_run) (void)control_sync(c, PROBE_MS);
+    bool has_answered = ends_read(&p->ends, c, &x->mirrors, 0) || p->ends.offsets != NULL;
+    if (!has_answered && s->has_failed_here && !c->force) return command_fail_at(c, s);
+    if (has_answered && c->force && !c->dry_run) (void)control_sync(c, PROBE_MS);
 
     uint64_t passed_ms = clock_ms() - began_ms;
     p->progress_ms = clock_wall_ms();
     int status = cutover_refresh(x);
-    /* A refused login is a sign of life, too. */
-    *runs |= s->error == KAFKA_SASL_AUTHENTICATION_FAILED ||
-             s->error == KAFKA_UNSUPPORTED_SASL_MECHANISM || has_contact(x, passed_ms);
+    if (has_answered)
+        p->sign = "it has listed its topics";
+    else if (s->error == KAFKA_SASL_AUTHENTICATION_FAILED ||
+             s->error == KAFKA_UNSUPPORTED_SASL_MECHANISM)
+        p->sign = pool_format(c->pool, "it has refused the login: %s", s->cause);
+    else if (has_contact(x, passed_ms))
+        p->sign = "a leader here has just had a response from it";
     return status;
 }
 
@@ -451,16 +456,15 @@ int mirror_failover(struct mirror_command *c)
     struct cutover x;
     struct probed probed = {.ends_ms = clock_wall_ms(), .progress_ms = clock_wall_ms()};
     int status = cutover_open(&x, c);
-    bool runs = false;
-    if (status == EXIT_OK) status = probe(&x, &probed, &runs);
+    if (status == EXIT_OK) status = probe(&x, &probed);
+    bool runs = probed.sign != NULL;
     json_object_set_new(x.result, "source_answers", json_boolean(runs));
     if (status == EXIT_OK && runs && !c->force)
         status = command_fail(c,
-                              "the source still answers%s%s%s, so both clusters would accept "
+                              "the source still answers (%s), so both clusters would accept "
                               "writes; nothing was promoted. `jackdaw mirror promote %s` loses "
                               "no record; --force fails over anyway",
-                              c->source.error ? " (" : "", c->source.error ? c->source.cause : "",
-                              c->source.error ? ")" : "", c->name);
+                              probed.sign, c->name);
     else if (status == EXIT_OK && !runs && c->source.cause != NULL)
         control_say(c, "%s", c->source.cause);
 
