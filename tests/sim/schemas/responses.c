@@ -322,6 +322,17 @@ static void count(struct schema_history *h, struct claim *c)
     h->counts->races_lost += c->r.code == CODE_INCOMPATIBLE && !fits_schema(c);
 }
 
+/* A copy is read only after its promotion. It may have had records of its origin that were
+ * compacted by then, and an old disk or the quarantine can bring them back. */
+static uint32_t schema_of_id(const struct schema_history *h, const struct schema_call *call)
+{
+    uint32_t context = subject_context(call->subject);
+    uint32_t schema = schema_history_schema(h, context, call->number);
+    if (schema != NO_SCHEMA || h->copy.origin == NULL) return schema;
+
+    return schema_history_schema(h->copy.origin, context, call->number);
+}
+
 void response_check(struct schema_history *h, const struct schema_call *call, int status,
                     struct slice body)
 {
@@ -329,7 +340,7 @@ void response_check(struct schema_history *h, const struct schema_call *call, in
     bool is_by_id = call->kind == CALL_GET_ID && c.r.code == CODE_OK;
     if (is_by_id) {
         const struct schema_history *of = call->only_ids_of != NULL ? call->only_ids_of : h;
-        uint32_t schema = schema_history_schema(of, subject_context(call->subject), call->number);
+        uint32_t schema = schema_of_id(of, call);
         h->counts->mirrored_reads += of != h;
         if (schema != NO_SCHEMA && schema == c.r.schema) return;
         if (first_cluster_excuses(&h->first, h->cluster, call->broker, call->sent_us, call->number))

@@ -3,7 +3,8 @@
  *   [response]  A response is true in one of the states from the one that was committed when the
  *               request was sent. So it shows every change that was acknowledged before, and a
  *               change is committed when it is acknowledged.
- *   [id]        A schema that is found by its ID may be deleted, but has had that ID.
+ *   [id]        A schema that is found by its ID may be deleted, but has had that ID. A copy also
+ *               has the IDs of its origin.
  *   [invalid]   A record is refused only if its ID is not live under its subject in such a state.
  */
 #ifndef TESTS_SIM_SCHEMAS_RESPONSES_H
