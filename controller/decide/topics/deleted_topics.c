@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/check.h"
+#include "common/base/min_max.h"
 #include "controller/decide/leader_election.h"
 #include "controller/decide/mirrors/forks.h"
 #include "controller/decide/mirrors/states.h"
@@ -53,7 +54,9 @@ static void classify_replica(const struct meta_image *image, const struct meta_d
                              bool was_in_sync, int32_t id, struct meta_partition *to)
 {
     if (!id_set_has(&to->replicas, id)) return;
-    bool is_complete = is_log_complete(image, x, id) && !id_set_has(&to->offline, id);
+    /* An offline replica that has lost records has left the ELR. A stalled one is complete. */
+    MAYBE(id_set_has(&to->offline, id));
+    bool is_complete = is_log_complete(image, x, id);
     if (was_in_sync && is_complete && broker_is_usable(image, id)) {
         (void)id_set_add(&to->isr, id);
     } else if (is_complete) {
@@ -61,6 +64,18 @@ static void classify_replica(const struct meta_image *image, const struct meta_d
     } else {
         (void)id_set_add(&to->last_known_elr, id);
     }
+}
+
+/* The image does not have the topic's settings yet, and its name may be that of another topic. */
+static uint32_t restored_min_isr(const struct meta_image *image, const struct meta_deleted *x,
+                                 uint32_t replica_count)
+{
+    const struct config_key *key = topic_config_find(slice_of_text("min.insync.replicas"));
+    for (const struct meta_config *own = x->configs; own != NULL; own = own->hh.next) {
+        if (strcmp(own->key, key->name) == 0)
+            return (uint32_t)lower(config_number(key, own->value), replica_count);
+    }
+    return topic_min_isr(image, NULL, replica_count);
 }
 
 /* The new state of a restored partition. */
@@ -81,12 +96,11 @@ static struct meta_partition restored_partition(const struct meta_image *image,
     for (uint32_t i = 0; i < from->elr.count; i++)
         classify_replica(image, x, false, from->elr.ids[i], to);
 
-    /* A replica that is in sync has all records, and one is enough. The others join the ISR
-     * later. */
-    if (to->isr.count > 0) partition_clear_elr(&c);
     /* The old leader also has the records that only it had acknowledged. */
     if (id_set_has(&to->isr, from->leader)) to->leader = from->leader;
     partition_elect(&c);
+    uint32_t min = restored_min_isr(image, x, meta_replication_factor(to));
+    if (to->isr.count > 0 && to->isr.count >= min) partition_clear_elr(&c);
     /* Without a leader, the previous epoch must not have had one either: any of the replicas may
      * have been the leader. */
     to->leader_epoch = from->leader_epoch + (to->leader == META_NOBODY ? 2 : 1);

@@ -6,6 +6,9 @@
  * replicas:
  *   - A replica that was in sync, and whose log has stayed complete since, over all restarts, has
  *     all records: it is in sync again.
+ *   - A complete replica that was eligible, or whose broker is away, is in the ELR. That includes
+ *     one on a stalled disk. As always, the ELR is emptied if the ISR has min.insync.replicas
+ *     members, and only then (partitions.h).
  *   - A replica that was in sync but may have lost records since (a power failure, a disk) is kept
  *     in last_known_elr. It reports its log end offset if no other replica can lead
  *     (leader_recovery.h).

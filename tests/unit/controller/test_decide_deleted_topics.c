@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "controller/decide/disks.h"
 #include "controller/decide/quorum_recovery.h"
 #include "controller/decide/topics/deleted_topics.h"
 #include "controller/decide/topics/topics.h"
@@ -63,6 +64,17 @@ static void register_again(struct fixture *f, int32_t id, bool is_log_intact)
 {
     cr_assert_eq(fixture_register(f, id, 2, NULL, is_log_intact), KAFKA_NONE);
     fixture_commit(f);
+}
+
+/* Of a name that has been used. */
+static struct uuid recreate(struct fixture *f, const char *name)
+{
+    struct uuid id = {{9}};
+    struct meta_record *r = decision_add(&f->d, META_TOPIC);
+    r->topic.id = id;
+    r->topic.name = slice_of_text(name);
+    fixture_commit(f);
+    return id;
 }
 
 Test(deleted_topics, a_topic_is_restored_with_its_id_its_settings_and_a_new_leader_epoch)
@@ -135,6 +147,7 @@ Test(deleted_topics, last_known_elr_is_kept_until_a_sole_leader_proposes)
 {
     struct fixture *f = open_cluster();
     fixture_topic(f, "a", "1,2,3");
+    fixture_config(f, 2, "a", "min.insync.replicas", "1");
     delete_topic(f, "a");
     fixture_fence(f, 2);
     fixture_fence(f, 3);
@@ -159,6 +172,70 @@ Test(deleted_topics, no_leader_is_elected_until_a_complete_replica_returns)
     fixture_close(f);
 }
 
+static void report_disk(struct fixture *f, int32_t id, enum rpc_disk disk)
+{
+    const struct meta_topic *t = meta_topic_by_name(&f->image, slice_of_text("a"));
+    struct rpc_replica_disk report = {.topic_id = t->id, .disk = disk, .successor = META_NOBODY};
+    struct rpc_msg m = {.kind = RPC_DISKS};
+    m.disks.id = id;
+    m.disks.count = 1;
+    m.disks.replicas = &report;
+    decide_disks(&f->image, &m, &f->d);
+    fixture_commit(f);
+}
+
+Test(deleted_topics, a_stalled_replica_stays_eligible_and_a_lost_one_does_not)
+{
+    struct fixture *f = open_cluster();
+    fixture_topic(f, "a", "1,2,3");
+    fixture_config(f, 2, "a", "min.insync.replicas", "3");
+    report_disk(f, 3, RPC_DISK_SLOW);
+    report_disk(f, 2, RPC_DISK_SLOW);
+    report_disk(f, 1, RPC_DISK_LOST);
+    EXPECT(f, "a", "leader -1 epoch 1 isr - elr 3,2 last 1 offline 3,2,1");
+    delete_topic(f, "a");
+    register_again(f, 3, false);
+    cr_expect_eq(act(f, DELETED_RESTORE, "a"), KAFKA_NONE);
+    EXPECT(f, "a", "leader -1 epoch 3 isr - elr 2 last 1,3 offline 3,2,1");
+    report_disk(f, 2, RPC_DISK_HEALTHY);
+    cr_expect_eq(fixture_partition(f, "a", 0)->leader, 2);
+    cr_expect_eq(meta_unclean_epoch(fixture_partition(f, "a", 0)), 0);
+    fixture_close(f);
+}
+
+Test(deleted_topics, replicas_stay_eligible_below_the_min_isr_of_the_restored_topic)
+{
+    for (int is_own = 0; is_own <= 1; is_own++) {
+        struct fixture *f = open_cluster();
+        fixture_topic(f, "a", "1,2,3");
+        fixture_config(f, 4, "", "min.insync.replicas", is_own ? "1" : "2");
+        if (is_own) fixture_config(f, 2, "a", "min.insync.replicas", "2");
+        delete_topic(f, "a");
+        (void)recreate(f, "a");
+        fixture_config(f, 2, "a", "min.insync.replicas", "1");
+        fixture_fence(f, 2);
+        fixture_fence(f, 3);
+        cr_expect_eq(act(f, DELETED_REPLACE, "a"), KAFKA_NONE);
+        EXPECT(f, "a", "leader 1 epoch 1 isr 1 elr 2,3");
+        fixture_close(f);
+    }
+}
+
+Test(deleted_topics, no_replica_stays_eligible_if_the_elected_one_commits_alone)
+{
+    struct fixture *f = open_cluster();
+    fixture_config(f, 4, "", "min.insync.replicas", "2");
+    fixture_topic(f, "a", "1,2");
+    fixture_fence(f, 2);
+    fixture_unfence(f, 2);
+    delete_topic(f, "a");
+    fixture_config(f, 4, "", "min.insync.replicas", "1");
+    fixture_fence(f, 1);
+    cr_expect_eq(act(f, DELETED_RESTORE, "a"), KAFKA_NONE);
+    EXPECT(f, "a", "leader 2 epoch 1 isr 2 elr - last 1");
+    fixture_close(f);
+}
+
 Test(deleted_topics, after_a_recovery_of_the_quorum_all_replicas_are_asked)
 {
     struct fixture *f = open_cluster();
@@ -174,17 +251,6 @@ Test(deleted_topics, after_a_recovery_of_the_quorum_all_replicas_are_asked)
     cr_expect_eq(act(f, DELETED_RESTORE, "a"), KAFKA_NONE);
     EXPECT(f, "a", "leader -1 epoch 2 isr - elr - last 1,2,3");
     fixture_close(f);
-}
-
-/* Of a name that has been used. */
-static struct uuid recreate(struct fixture *f, const char *name)
-{
-    struct uuid id = {{9}};
-    struct meta_record *r = decision_add(&f->d, META_TOPIC);
-    r->topic.id = id;
-    r->topic.name = slice_of_text(name);
-    fixture_commit(f);
-    return id;
 }
 
 Test(deleted_topics, a_name_that_is_taken_is_refused_with_a_reason)
