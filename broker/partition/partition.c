@@ -35,6 +35,7 @@
 #include "broker/partition/storage/source_start.h"
 #include "broker/partition/storage/space.h"
 #include "broker/partition/write/follow.h"
+#include "broker/partition/write/last_batch.h"
 #include "broker/partition/write/markers.h"
 #include "broker/partition/write/mirror_roles.h"
 #include "broker/partition/write/produce.h"
@@ -824,6 +825,7 @@ void partition_close(struct partition *p, bool world_is_gone)
     loans_orphan(p);
     mover_close(p, world_is_gone);
     holes_close(p);
+    last_batch_close(p);
     if (p->journal != NULL) journal_close(p->journal, world_is_gone);
     CHECK(IMPLIES(p->prepare != NULL, world_is_gone));
     free(p->prepare);

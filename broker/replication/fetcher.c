@@ -21,7 +21,7 @@
 #define RETRY_MAX_MS 200
 #define PARTITION_RETRY_MAX_MS 160
 #define IN_FLIGHT_MAX 2
-#define ADDED_MAX 2048  /* Partitions that one fetch adds to the session. */
+#define ADDED_MAX 2048       /* Partitions that one fetch adds to the session. */
 #define ADDED_WAITING_MAX 64 /* See may_wait(). */
 #define WRITE_WAIT_MS 5 /* How long the next fetch waits for writes of the previous response. */
 #define SYNC_WAIT_MS 10 /* How long a fetch waits at the leader while first_sync.h holds one. */
@@ -421,7 +421,8 @@ static bool continues_sent(const struct partition *p, const struct partition_pos
     const struct partition_position *sent = &p->fetcher.sent;
     return p->fetcher.part.in_session && sent->leader_epoch == at->leader_epoch &&
            sent->truncation_count == at->truncation_count &&
-           sent->is_for_corruption == at->is_for_corruption;
+           sent->is_for_corruption == at->is_for_corruption &&
+           sent->is_for_comparison == at->is_for_comparison;
 }
 
 static bool position_changed(const struct shard *s, const struct partition *p,

@@ -474,3 +474,17 @@ void kafka_batch_build(const struct batch_spec *spec, struct writer *out)
     writer_patch_i32(out, start + OFFSET_LENGTH, (int32_t)(size - BATCH_PREFIX_SIZE));
     update_crc(out->base + start, size);
 }
+
+static bool is_compacted(const struct record_batch_header *h)
+{
+    return h->record_count <= h->last_offset_delta || (h->attributes & BATCH_DELETE_HORIZON) != 0;
+}
+
+bool kafka_batch_is_same(const struct record_batch_header *a, const struct record_batch_header *b)
+{
+    if (a->base_offset != b->base_offset || a->last_offset_delta != b->last_offset_delta)
+        return false;
+    if (!is_compacted(a) && !is_compacted(b)) return a->crc == b->crc;
+    return a->producer_id == b->producer_id && a->producer_epoch == b->producer_epoch &&
+           a->base_sequence == b->base_sequence;
+}

@@ -132,10 +132,10 @@ bool kafka_batch_next(struct slice *rest, struct slice *batch, struct record_bat
 /* The results of a check, in addition to the header. */
 struct batch_facts {
     struct record_batch_header header;
-    bool walked;                 /* Every record was checked (uncompressed or decompressed). */
-    int64_t timestamp_max;       /* Of the records if walked; else from the header. */
-    int64_t timestamp_min;       /* Of those that have one, if walked (INT64_MAX: none has); else
-                                    the base of the header. */
+    bool walked;           /* Every record was checked (uncompressed or decompressed). */
+    int64_t timestamp_max; /* Of the records if walked; else from the header. */
+    int64_t timestamp_min; /* Of those that have one, if walked (INT64_MAX: none has); else
+                              the base of the header. */
 };
 
 /* Check a batch that was received. `batch` must contain exactly one. `facts` is filled in up to the
@@ -236,5 +236,9 @@ struct batch_spec batch_spec_of(const struct record_spec *records, int32_t recor
 
 /* Append one batch. It fails only if the writer fails. */
 void kafka_batch_build(const struct batch_spec *spec, struct writer *out);
+
+/* Returns whether two logs have the same batch. Compaction keeps the offsets and the producer of a
+ * batch that still has records. */
+bool kafka_batch_is_same(const struct record_batch_header *a, const struct record_batch_header *b);
 
 #endif

@@ -106,21 +106,6 @@ void compare_advance(struct mirror_fetch *f)
     }
 }
 
-static bool is_compacted(const struct record_batch_header *h)
-{
-    return h->record_count <= h->last_offset_delta || (h->attributes & BATCH_DELETE_HORIZON) != 0;
-}
-
-/* Compaction keeps the offsets and the producer of a batch that still has records. */
-static bool are_same(const struct record_batch_header *a, const struct record_batch_header *b)
-{
-    if (a->base_offset != b->base_offset || a->last_offset_delta != b->last_offset_delta)
-        return false;
-    if (!is_compacted(a) && !is_compacted(b)) return a->crc == b->crc;
-    return a->producer_id == b->producer_id && a->producer_epoch == b->producer_epoch &&
-           a->base_sequence == b->base_sequence;
-}
-
 static bool has_offset(const struct record_batch_header *h, int64_t offset)
 {
     return h->record_count > 0 && h->base_offset <= offset && offset <= batch_last_offset(h);
@@ -151,7 +136,7 @@ enum comparison compare_records(struct mirror_fetch *f, struct slice records)
     }
     if (f->own == FETCH_OWN_UNREADABLE) return COMPARISON_UNREADABLE;
     if (has_offset(&f->own_batch, offset))
-        return are_same(&f->own_batch, &theirs) ? COMPARISON_SAME : COMPARISON_DIFFERS;
+        return kafka_batch_is_same(&f->own_batch, &theirs) ? COMPARISON_SAME : COMPARISON_DIFFERS;
     /* Our position is at the end of a batch. */
     return batch_last_offset(&theirs) == offset ? COMPARISON_ABSENT : COMPARISON_DIFFERS;
 }

@@ -54,15 +54,23 @@ static bool has_missed_recovery(const struct histories *all, const struct histor
     return false;
 }
 
+bool verdict_has_missed_recovery(const struct meta_partition *state,
+                                 const struct histories *recorded, int32_t last_epoch)
+{
+    if (state->ancestors == NULL) return false;
+
+    const struct histories all = meta_histories(state);
+    const struct histories log = meta_log_histories(state, recorded, last_epoch);
+    return has_missed_recovery(&all, &log);
+}
+
 int64_t verdict_common_end(const struct meta_partition *state, const struct histories *recorded,
                            int32_t last_epoch)
 {
     int64_t end = meta_log_match(state, recorded, last_epoch).common_end;
     if (end == HISTORY_SAME) return end;
 
-    const struct histories all = meta_histories(state);
-    const struct histories log = meta_log_histories(state, recorded, last_epoch);
-    return has_missed_recovery(&all, &log) ? 0 : end;
+    return verdict_has_missed_recovery(state, recorded, last_epoch) ? 0 : end;
 }
 
 static const char *find_doubt(const struct meta_partition *state, const struct histories *recorded,
@@ -157,8 +165,8 @@ static bool may_miss_marker(const struct log_facts *f)
 }
 
 /* Restored controllers that elect a replica of their ISR use leader epochs again without a fork.
- * Two such logs meet only after the fork of a recovery, and only a batch that does not fit shows
- * it. Once the log is of the leader's history, such a batch is corrupt. */
+ * Two such logs meet only after the fork of a recovery, and only the batches show it
+ * (write/last_batch.h). Once the log is of the leader's history, such a batch is corrupt. */
 static bool has_unrecorded_fork(const struct log_facts *f)
 {
     return f->answer.is_misfit && !is_empty(f) && is_ineligible(f) && common_end(f) != HISTORY_SAME;

@@ -22,7 +22,7 @@
     X(NEW_REPLICA,         "a new replica copies only what is not in the bucket") \
     X(LACKS_PRODUCERS,     "the log lacks the producers of the records in the bucket") \
     X(MAY_MISS_MARKER,     "the leader may lack the marker of an open transaction") \
-    X(OTHER_HISTORY,       "the leader has other records in the same leader epoch") \
+    X(OTHER_HISTORY,       "the leader may have other records in the same leader epoch") \
     X(MISSED_REMOVALS,     "compaction may have removed later tombstones or transaction markers") \
     X(DELETED_TAIL,        "the deleted records have a later leader epoch than the next ones") \
     X(SPLIT_BATCH,         "the next batch begins below the log start offset") \
@@ -125,8 +125,8 @@ struct local_facts {
     bool is_added;
     bool is_in_repair; /* It fetches a corrupt batch again. */
     bool is_disk_full;
-    bool gets_gaps;   /* Its leader appends batches with gaps between them. */
-    bool is_mirror;   /* It is or was mirrored. */
+    bool gets_gaps; /* Its leader appends batches with gaps between them. */
+    bool is_mirror; /* It is or was mirrored. */
 };
 
 /* All zero unless the partition is tiered. */
@@ -149,7 +149,7 @@ struct answer_facts {
     int64_t removed_below;
     bool has_batch;
     int32_t first_epoch; /* Of the first batch. */
-    bool is_misfit;      /* The first new batch is intact, but cannot follow the log. */
+    bool is_misfit;      /* An intact batch cannot follow the log, or is not its last one. */
     bool overlaps;       /* It is valid, and begins below the log end, at `offset`. */
     bool has_gap;        /* An offset up to the last batch is missing. Not set if is_proven. */
     /* DIVERGED: `offset` is the end of the last common epoch, in the shorter of the two logs. */
@@ -194,6 +194,9 @@ struct verdict verdict_of(const struct log_facts *facts);
  * of the quorum: restored controllers may have let it lead without a fork. */
 int64_t verdict_common_end(const struct meta_partition *state, const struct histories *recorded,
                            int32_t last_epoch);
+
+bool verdict_has_missed_recovery(const struct meta_partition *state,
+                                 const struct histories *recorded, int32_t last_epoch);
 
 /* Returns why a log may be the last copy of committed records, or NULL if any leader has them all.
  * It may if it ends above its common end with the partition's history, or is tiered and has missed

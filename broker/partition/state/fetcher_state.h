@@ -19,6 +19,7 @@ struct partition_position {
     int32_t leader_epoch;
     uint32_t truncation_count; /* Of the log, with its resets. It is not sent. */
     bool is_for_corruption;
+    bool is_for_comparison; /* write/last_batch.h */
 };
 
 enum fetcher_kind {
@@ -39,7 +40,7 @@ struct partition_fetcher {
     struct partition_position sent; /* As the leader's fetch session knows it. */
     uint32_t sent_max_bytes;        /* 0: the disk has no space for records. */
     bool is_queued;                 /* A later fetch adds it to the session. */
-    int32_t first_correlation; /* Responses with an earlier correlation ID are ignored. */
+    int32_t first_correlation;      /* Responses with an earlier correlation ID are ignored. */
 };
 
 #define PARTITION_FETCHER_INIT ((struct partition_fetcher){.leader = META_NOBODY})

@@ -10,17 +10,18 @@
 struct partition_follow {
     int64_t reported_end; /* The highest log end offset sent to the leader of reported_epoch. */
     int32_t reported_epoch;
-    bool may_be_behind;      /* After a repair, the log may end below reported_end. */
-    bool is_proven;          /* In this run, the log has been empty or in the ISR (follow.h). */
-    bool is_added;           /* A reassignment adds this replica. */
-    bool lacks_producers;    /* A reset has left it without the producers of earlier records. */
-    bool has_asked;          /* A leader has responded to ReplicaStart. */
-    bool wants_start;        /* It does not fetch until it has the response to ReplicaStart ... */
-    int64_t wanted_start;    /* ... for this offset. */
+    bool may_be_behind;   /* After a repair, the log may end below reported_end. */
+    bool is_proven;       /* In this run, the log has been empty or in the ISR (follow.h). */
+    bool is_added;        /* A reassignment adds this replica. */
+    bool lacks_producers; /* A reset has left it without the producers of earlier records. */
+    bool has_asked;       /* A leader has responded to ReplicaStart. */
+    bool wants_start;     /* It does not fetch until it has the response to ReplicaStart ... */
+    int64_t wanted_start; /* ... for this offset. */
     /* The batch that contains the log start offset. It is appended first after a reset. */
     struct buf *first_frame; /* One reference; NULL: none. */
     uint32_t first_at;
     uint32_t first_size;
+    struct last_batch_check *last_batch; /* write/last_batch.h; NULL: none is due. */
 };
 
 /* The log is emptied. */

@@ -13,6 +13,7 @@
 #include "broker/partition/storage/recorded_history.h"
 #include "broker/partition/storage/retention.h"
 #include "broker/partition/storage/space.h"
+#include "broker/partition/write/last_batch.h"
 #include "common/base/check.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
@@ -33,15 +34,19 @@ struct partition_position partition_position(const struct partition *p)
     int64_t offset = replica_fetch_offset(&p->replica), corruption = repair_offset(p);
     if (offset < journal_start(p->journal)) offset = journal_start(p->journal);
     if (corruption >= 0 && corruption < offset) offset = corruption;
+    int64_t compared = corruption < 0 ? last_batch_offset(p) : -1;
+    if (compared >= 0) offset = compared;
+    int64_t last = compared >= 0 ? compared : offset - 1;
     return (struct partition_position){
         .offset = offset,
         .log_start = partition_log_start(p),
         .cleaned = partition_cleaned(p),
         .watermark = nearest_offer(p),
-        .last_epoch = offset > 0 ? epochs_of(epochs, offset - 1) : -1,
+        .last_epoch = last >= 0 ? epochs_of(epochs, last) : -1,
         .leader_epoch = p->replica.leader_epoch,
         .truncation_count = p->steps.truncation_count,
         .is_for_corruption = corruption >= 0 && corruption == offset,
+        .is_for_comparison = compared >= 0,
     };
 }
 
@@ -70,10 +75,13 @@ void follow_on_assign(struct partition *p, const struct meta_partition *state)
     if (p->follow.is_added && state->partition_epoch - 1 > p->replica.partition_epoch)
         p->follow.is_proven = false;
     if (id_set_has(&state->isr, id)) p->follow.is_proven = true;
+    last_batch_on_assign(p, state);
 }
 
 void follow_on_opened(struct partition *p)
 {
+    last_batch_close(p);
+
     /* The files do not show whether the last run has ended between a reset and ReplicaStart. */
     int64_t start = journal_start(p->journal);
     p->follow.lacks_producers = start > 0 && start == journal_assigned(p->journal) &&
@@ -517,6 +525,7 @@ static bool append_rest_of_hole(struct partition *p, struct slice records)
 static void note_match(struct partition *p, const struct partition_fetch_result *result)
 {
     p->tier.removal.reset_end = 0;
+    last_batch_close(p);
     cleaned_on_response(&p->cleaned, result->leader_epoch, result->cleaned_by_all);
     cleaned_on_removal(&p->cleaned, result->removed_below);
     if (journal_start(p->journal) == journal_assigned(p->journal)) p->follow.is_proven = true;
@@ -564,12 +573,41 @@ static bool on_records(struct partition *p, const struct partition_fetch_result 
     return is_valid;
 }
 
+/* The leader has not validated our log end. */
+static bool on_last_batch(struct partition *p, const struct partition_fetch_result *result)
+{
+    if (last_batch_offset(p) != p->fetcher.sent.offset) return true;
+    /* The leader's log begins later. */
+    if (result->error == KAFKA_OFFSET_OUT_OF_RANGE ||
+        result->error == KAFKA_OFFSET_MOVED_TO_TIERED_STORAGE) {
+        last_batch_pass(p);
+        return true;
+    }
+    if (result->error != KAFKA_NONE) return false;
+    if (result->diverging_end >= 0) return on_divergence(p, result);
+
+    enum last_batch found = last_batch_compare(p, result);
+    if (found == LAST_BATCH_FITS) last_batch_pass(p);
+    if (found != LAST_BATCH_UNPROVED) return found == LAST_BATCH_FITS;
+
+    struct log_facts f = facts_of(p, LOG_EVENT_RECORDS, result->log_start);
+    f.answer.high_watermark = -1;
+    f.answer.is_misfit = true;
+    struct verdict v = decide(p, &f);
+    if (v.reason != REASON_OTHER_HISTORY) return false; /* A new role is due. */
+
+    p->follow.reported_end = 0;
+    executor_apply(p, v);
+    return false;
+}
+
 bool partition_on_fetch_result(struct partition *p, const struct partition_fetch_result *result)
 {
     if (p->state != PARTITION_READY || p->replica.role != REPLICA_FOLLOWER) return true;
     if (p->mover.is_swapping) return true; /* The records are fetched again. */
     if (result->leader_epoch != p->replica.leader_epoch)
         return true; /* The response is for an earlier epoch. */
+    if (p->fetcher.sent.is_for_comparison) return on_last_batch(p, result);
     if (result->error == KAFKA_OFFSET_OUT_OF_RANGE) return on_out_of_range(p, result);
     if (result->error == KAFKA_OFFSET_MOVED_TO_TIERED_STORAGE) return on_moved_to_bucket(p);
     if (result->error != KAFKA_NONE) return false;

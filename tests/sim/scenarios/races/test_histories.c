@@ -299,6 +299,19 @@ static void restart_until(int32_t id, int32_t epoch)
     cr_assert_eq(race_state()->leader_epoch, epoch);
 }
 
+static bool are_equal_at(int64_t end)
+{
+    static uint8_t logs[2][2 * UPLOAD_SEGMENT_BYTES];
+    size_t sizes[2];
+    for (int32_t i = 0; i < 2; i++) {
+        race_expect_in_sync(i + 1, 0, end);
+        sizes[i] =
+            read_file(i + 1, files_segment(REPLICA_DIR, 0, ".log").text, logs[i], sizeof logs[i]);
+    }
+    cr_assert_gt(sizes[0], 0);
+    return sizes[0] == sizes[1] && memcmp(logs[0], logs[1], sizes[0]) == 0;
+}
+
 /* Both logs have that epoch from offset 5 on, and their batches fit each other. */
 static bool are_equal_after_reuse(uint32_t old_count, uint32_t new_count)
 {
@@ -322,15 +335,7 @@ static bool are_equal_after_reuse(uint32_t old_count, uint32_t new_count)
     kill_all();
     recover_quorum();
 
-    static uint8_t logs[2][2 * UPLOAD_SEGMENT_BYTES];
-    size_t sizes[2];
-    for (int32_t i = 0; i < 2; i++) {
-        race_expect_in_sync(i + 1, 0, 9);
-        sizes[i] =
-            read_file(i + 1, files_segment(REPLICA_DIR, 0, ".log").text, logs[i], sizeof logs[i]);
-    }
-    cr_assert_gt(sizes[0], 0);
-    return sizes[0] == sizes[1] && memcmp(logs[0], logs[1], sizes[0]) == 0;
+    return are_equal_at(9);
 }
 
 Test(histories, a_follower_drops_its_records_of_an_epoch_that_restored_controllers_have_used_again)
@@ -347,4 +352,48 @@ Test(histories, canary_a_follower_trusts_an_epoch_that_was_used_again)
 {
     canary_active = CANARY_history_trusts_epochs;
     cr_expect(!are_equal_after_reuse(2, 4));
+}
+
+static void write_alone(int32_t id, int32_t epoch, uint32_t count)
+{
+    await_lead(id);
+    upload_rig_set(&rig, "min.insync.replicas=1");
+    restart_until(id, epoch);
+    upload_rig_fill(&rig, 0, count);
+}
+
+/* The same, but the restored controller has a clean election, so nothing forks. */
+static bool are_equal_without_fork(uint32_t old_count, uint32_t new_count)
+{
+    open_with(race_options(2));
+    upload_rig_set(&rig, "min.insync.replicas=2");
+    back_up_controller();
+    int32_t epoch = race_state()->leader_epoch + 5;
+    race_kill(1);
+    write_alone(2, epoch, old_count);
+
+    restore_controller();
+    cluster_start(controller());
+    cluster_rig_run_ms(&rig, 15000);
+    race_start(1);
+    write_alone(1, epoch, new_count);
+    cr_assert_null(race_state()->ancestors);
+    kill_all();
+    recover_quorum();
+    return are_equal_at(9);
+}
+
+Test(histories, the_last_batch_shows_an_epoch_that_was_used_again_without_a_fork)
+{
+    cr_expect(are_equal_without_fork(2, 4));
+}
+
+Test(histories, also_in_the_log_of_the_restored_controllers)
+{
+    cr_expect(are_equal_without_fork(4, 2));
+}
+
+Test(histories, also_if_both_logs_end_at_the_same_offset)
+{
+    cr_expect(are_equal_without_fork(4, 4));
 }
