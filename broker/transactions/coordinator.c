@@ -28,11 +28,14 @@ static void destroy(struct coordinator *base, bool is_closing)
     free(c);
 }
 
-static int32_t unclean_epoch_of(struct coordinator *base)
+static enum txn_losses losses_after(struct coordinator *base, int32_t leader_epoch)
 {
     const struct meta_partition *state =
         meta_partition_find(of_base(base)->host->image, base->key.topic_id, base->key.partition);
-    return state != NULL ? meta_unclean_epoch(state) : 0;
+    if (state == NULL || leader_epoch >= meta_unclean_epoch(state)) return TXN_LOSSES_NONE;
+
+    const struct histories all = meta_histories(state);
+    return history_may_have_two_losses(&all, leader_epoch) ? TXN_LOSSES_SEVERAL : TXN_LOSSES_ONE;
 }
 
 static int on_record(struct coordinator *base, const struct record_batch_header *header,
@@ -50,7 +53,7 @@ static int on_record(struct coordinator *base, const struct record_batch_header 
         transaction_restore(&e->core, &r.value);
         outcomes_on_record(e, &before, &e->core.current);
         last_markers_restore(&e->last_markers, &e->core.current, &r.value);
-        if (header->partition_leader_epoch < unclean_epoch_of(base)) transaction_doubt(&e->core);
+        transaction_doubt(&e->core, losses_after(base, header->partition_leader_epoch));
     }
     return 0;
 }

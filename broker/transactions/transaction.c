@@ -71,12 +71,12 @@ void transaction_restore(struct transaction *t, const struct txn_log_value *valu
     txn_partitions_close(&t->partitions);
     if (has_partitions(&t->current)) txn_partitions_add(&t->partitions, value->topics);
     txn_partitions_resolve(&t->partitions, true);
-    if (is_new_instance(&t->current)) t->may_be_outdated = false;
+    if (is_new_instance(&t->current)) t->losses = TXN_LOSSES_NONE;
 }
 
-void transaction_doubt(struct transaction *t)
+void transaction_doubt(struct transaction *t, enum txn_losses losses)
 {
-    t->may_be_outdated = true;
+    if (losses > t->losses) t->losses = losses;
 }
 
 bool transaction_start_write(struct transaction *t, struct arena *arena, struct txn_record *out)
@@ -221,8 +221,9 @@ static void on_init(struct transaction *t, const struct txn_event *e, struct txn
     if (!is_raised) {
         next.last_epoch = names_epoch ? next.epoch : -1;
         int32_t epoch = next.epoch + 1;
-        if (t->may_be_outdated && !names_epoch) epoch += TXN_EPOCH_GAP;
-        if (next.state != TXN_DEAD && epoch <= e->epoch_max) {
+        enum txn_losses losses = names_epoch ? TXN_LOSSES_NONE : t->losses;
+        if (losses == TXN_LOSSES_ONE) epoch += TXN_EPOCH_GAP;
+        if (next.state != TXN_DEAD && losses != TXN_LOSSES_SEVERAL && epoch <= e->epoch_max) {
             next.epoch = (int16_t)epoch;
         } else {
             if (!take_producer_id(e, out)) return;
@@ -350,7 +351,7 @@ static void on_stored(struct transaction *t, const struct txn_event *e, struct t
     bool keeps_timeout = t->current.state == TXN_ONGOING && t->next.state == TXN_ONGOING;
     t->current = t->next;
     t->is_unstored = false;
-    if (is_new_instance(&t->current)) t->may_be_outdated = false;
+    if (is_new_instance(&t->current)) t->losses = TXN_LOSSES_NONE;
     if (!keeps_timeout) enter_state(t, e, out);
 }
 

@@ -18,6 +18,7 @@
  *   4. No producer gets an epoch above epoch_max. The next one is reserved for its last markers.
  *   5. If the log may have lost later states, the next instance of the producer skips
  *      TXN_EPOCH_GAP epochs. With a used epoch, partitions would take its batches for duplicates.
+ *      If the lost states may include such a skip, it gets a new producer ID instead.
  */
 #ifndef BROKER_TRANSACTIONS_TRANSACTION_H
 #define BROKER_TRANSACTIONS_TRANSACTION_H
@@ -41,16 +42,19 @@ struct txn_metadata {
     int64_t update_wall_ms;
 };
 
+/* The losses of the log since the last instance of the producer began (rule 5). */
+enum txn_losses { TXN_LOSSES_NONE, TXN_LOSSES_ONE, TXN_LOSSES_SEVERAL };
+
 enum txn_write_state { TXN_WRITE_NONE, TXN_WRITE_PLANNED, TXN_WRITE_STARTED };
 
 struct transaction {
     struct txn_metadata current;
     struct txn_metadata next; /* What the write stores. */
     enum txn_write_state write;
-    bool is_timeout;                  /* The write aborts a transaction that has timed out. */
-    bool is_cancelled;                /* The ongoing transaction can only be aborted. */
-    bool is_unstored;                 /* `current` is a Complete state that is not in the log. */
-    bool may_be_outdated;             /* Rule 5. */
+    bool is_timeout;   /* The write aborts a transaction that has timed out. */
+    bool is_cancelled; /* The ongoing transaction can only be aborted. */
+    bool is_unstored;  /* `current` is a Complete state that is not in the log. */
+    enum txn_losses losses;
     struct txn_partitions partitions; /* In a Prepare state: those without a marker. */
     uint64_t due_ms;                  /* Of the timeout, the expiry or the Complete record. */
 };
@@ -119,7 +123,7 @@ MUST_USE bool transaction_start_write(struct transaction *t, struct arena *arena
 /* Replaces the state by that of a record in the log. */
 void transaction_restore(struct transaction *t, const struct txn_log_value *value);
 /* That record is from before an election that may have lost later ones. */
-void transaction_doubt(struct transaction *t);
+void transaction_doubt(struct transaction *t, enum txn_losses losses);
 
 void transaction_init(struct transaction *t);
 void transaction_close(struct transaction *t);

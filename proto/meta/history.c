@@ -147,6 +147,20 @@ int32_t history_unclean_epoch(const struct histories *h)
     return h->list[i].first_epoch;
 }
 
+bool history_may_have_two_losses(const struct histories *h, int32_t leader_epoch)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 1; i < count_of(h); i++) {
+        const struct log_history *x = &h->list[i];
+        if (x->first_epoch <= leader_epoch) continue;
+        /* The other two may stand for a copy. */
+        if (x->cause == HISTORY_COPY || x->cause == HISTORY_MERGED || x->cause == HISTORY_REFILL)
+            return true;
+        count += cause_of(x->cause)->is_election;
+    }
+    return count >= 2;
+}
+
 int64_t history_kept_end(const struct histories *h, int32_t leader_epoch)
 {
     int64_t end = INT64_MAX;

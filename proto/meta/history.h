@@ -106,6 +106,10 @@ void history_fork(struct histories *h, struct log_history next);
  * first history. */
 int32_t history_unclean_epoch(const struct histories *h);
 
+/* Returns whether two or more such leaders may have begun after this leader epoch. The list does
+ * not have those that a copy has replaced. */
+bool history_may_have_two_losses(const struct histories *h, int32_t leader_epoch);
+
 /* Returns the lowest offset of the forks that began after this leader epoch; INT64_MAX: none. */
 int64_t history_kept_end(const struct histories *h, int32_t leader_epoch);
 

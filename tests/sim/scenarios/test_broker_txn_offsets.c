@@ -5,6 +5,7 @@
 #include "broker/coordinator/requests.h"
 #include "broker/state/state.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/meta/meta_history.h"
 #include "proto/msg/data/init_producer_id.h"
 #include "proto/msg/groups/consumer_group_heartbeat.h"
 #include "proto/msg/groups/delete_groups.h"
@@ -647,4 +648,38 @@ Claim(a_producer_skips_epochs_only_after_an_unclean_election_of_its_coordinator)
     p = partition_record(TRANSACTIONS_ID, 3);
     decide(&p, 1);
     cr_expect_eq(init("a", 4).epoch, c.epoch + 2 + TXN_EPOCH_GAP);
+}
+
+static void fork_transactions(int32_t epoch, enum history_cause cause)
+{
+    struct meta_record p = partition_record(TRANSACTIONS_ID, epoch);
+    const struct meta_partition *state =
+        meta_partition_find(&rig.shards[0]->image, p.partition.topic_id, 0);
+    const struct histories parent = meta_histories(state);
+    meta_record_fork(&p, &parent, cause, 1000);
+    decide(&p, 1);
+}
+
+/* The log that the copy replaces began with a loss, too. So it may have made the same skip. */
+Claim(a_producer_gets_a_new_id_after_a_copy_of_its_state_is_taken_back)
+{
+    struct client before = init("a", 4);
+    fork_transactions(1, HISTORY_COPY);
+    struct client after = init("a", 4);
+    cr_assert_neq(after.id, before.id);
+
+    struct meta_record p = partition_record(TRANSACTIONS_ID, 2);
+    decide(&p, 1);
+    struct client next = init("a", 4);
+    cr_expect(next.id == after.id && next.epoch == after.epoch + 1);
+}
+
+Claim(a_producer_gets_a_new_id_if_a_second_loss_may_have_taken_its_skip)
+{
+    struct client a = init("a", 4), b = init("b", 4);
+    fork_transactions(1, HISTORY_ELECTION);
+    cr_assert_eq(init("b", 4).epoch, b.epoch + 1 + TXN_EPOCH_GAP);
+    fork_transactions(2, HISTORY_ELECTION);
+    cr_expect_neq(init("a", 4).id, a.id);
+    cr_expect_eq(init("b", 4).epoch, b.epoch + 2 + 2 * TXN_EPOCH_GAP);
 }

@@ -126,7 +126,7 @@ static struct txn_effects init_after_loss(void)
 {
     begin(0);
     fail_over();
-    transaction_doubt(&t);
+    transaction_doubt(&t, TXN_LOSSES_ONE);
     cr_assert_eq(init(-1, -1).verdict, TXN_HOLD);
     store(true);
     mark_one();
