@@ -20,9 +20,10 @@ bool compare_is_possible(const struct mirror_fetch *f, int64_t source_start)
 {
     const struct partition *p = f->partition;
     struct mirrored_position at = f->sent.asked;
-    if (at.last_epoch < 0 || at.offset <= source_start || at.offset <= partition_log_start(p))
-        return false;
-    if (at.offset > journal_start(p->journal) || fetch_is_rewinding(f)) return true;
+    if (at.last_epoch < 0 || at.offset <= source_start) return false;
+    if (fetch_is_rewinding(f)) return true; /* The epoch of the source's batch counts by itself. */
+    if (at.offset <= partition_log_start(p)) return false;
+    if (at.offset > journal_start(p->journal)) return true;
 
     /* A copy must not depend on our bucket, unless it would otherwise stop. */
     int64_t agreed_end = histories_agreed_end(f);
@@ -126,6 +127,8 @@ enum comparison compare_records(struct mirror_fetch *f, struct slice records)
     /* A source that cannot read its manifest ends all earlier epochs at its local start. */
     if (fetch_is_rewinding(f) && theirs.partition_leader_epoch > f->probe.last_epoch)
         return COMPARISON_LATER_EPOCH;
+    if (fetch_is_rewinding(f) && offset < partition_log_start(f->partition))
+        return COMPARISON_ABSENT;
     if (!is_intact) return COMPARISON_CORRUPT;
 
     /* Ours is read only now, so the size of the responses limits the memory of the reads. */

@@ -6,7 +6,7 @@
 #include "broker/mirror/fetch/types.h"
 
 enum comparison {
-    COMPARISON_ABSENT, /* A side has compacted the batch, or we have lost it. */
+    COMPARISON_ABSENT, /* A side has compacted the batch, or we have lost or deleted it. */
     COMPARISON_SAME,
     COMPARISON_DIFFERS,
     COMPARISON_LATER_EPOCH, /* In a rewind: our epoch ends earlier than the source has said. */
@@ -19,7 +19,8 @@ enum comparison {
 /* The source may have changed its log. The comparison begins again. */
 void compare_reset(struct mirror_fetch *f);
 
-/* Returns whether our log, and a source whose log begins here, cover the batch. */
+/* Returns whether our log, and a source whose log begins here, cover the batch. A rewind needs
+ * only the source's. */
 bool compare_is_possible(const struct mirror_fetch *f, int64_t source_start);
 
 /* `records` are the response to a fetch of FETCH_STEP_BATCH. */

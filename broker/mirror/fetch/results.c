@@ -183,13 +183,14 @@ static void rewind_by_verdict(struct mirror_fetch *f, int64_t position, enum bat
 }
 
 /* Our last epoch up to the source's is `own_epoch`. If that is an earlier one, the logs differ
- * below `at`, too. So the search goes on, although our records there are deleted. */
+ * below `at`, too. So the search goes on, although our records there are deleted. Otherwise the
+ * source's batch before `at` must confirm that its epoch ends there. */
 static struct mirrored_position search_below_start(const struct partition *p,
                                                    struct mirrored_position at, int32_t epoch,
                                                    int32_t own_epoch)
 {
     bool is_deleted = at.last_epoch < 0 && at.offset > 0 && at.offset < partition_log_start(p);
-    if (is_deleted && own_epoch >= 0 && own_epoch < epoch) at.last_epoch = own_epoch;
+    if (is_deleted) at.last_epoch = own_epoch >= 0 && own_epoch < epoch ? own_epoch : epoch;
     return at;
 }
 

@@ -730,8 +730,9 @@ Test(commands, a_rewind_cuts_the_diverged_records_that_only_the_next_leader_has)
 }
 
 /* The logs diverge at 10. Both clusters have the offsets below 40 only in their buckets, and the
- * source cannot read its own at first. Returns the offset to which the mirror rewinds. */
-static int64_t rewind_in_outage(void)
+ * source cannot read its own at first. The mirror's log begins at `start`. Returns the offset to
+ * which it rewinds. */
+static int64_t rewind_in_outage(int start)
 {
     static const char tiers[] = "remote.storage.enable=true local.retention.bytes=2000";
     struct cluster_options o = upload_rig_options(1);
@@ -747,6 +748,11 @@ static int64_t rewind_in_outage(void)
     RUN_OTHER("mirror pause m");
     RUN_OTHER("configs set topic data %s", tiers);
     WAIT(local_start_of(&other) == 50);
+    if (start > 0) {
+        RUN_OTHER("mirror promote m data");
+        RUN_OTHER("topics trim data-0 --before-offset %d", start);
+        WAIT(topic_of(&other, "data")->partitions[0].tier->start == start);
+    }
 
     kill_broker(1);
     start_broker(2);
@@ -767,15 +773,24 @@ static int64_t rewind_in_outage(void)
 
 Test(commands, a_rewind_finds_a_divergence_that_only_the_buckets_show)
 {
-    cr_expect_eq(rewind_in_outage(), 10);
+    cr_expect_eq(rewind_in_outage(0), 10);
     RUN_OTHER("mirror verify m");
+    close_all();
+}
+
+Test(commands, a_rewind_checks_the_end_of_an_epoch_below_its_log_start_offset)
+{
+    cr_expect_eq(rewind_in_outage(45), 10);
+    const struct meta_mirror_log *log = &topic_of(&other, "data")->mirror->logs[0];
+    cr_expect_eq(log->skipped_start, 10);
+    cr_expect_eq(log->skipped_end, 45);
     close_all();
 }
 
 Test(commands, canary_a_rewind_trusts_a_source_that_cannot_read_its_bucket)
 {
     canary_active = CANARY_mirror_trusts_epoch_end;
-    cr_expect_eq(rewind_in_outage(), 40);
+    cr_expect_eq(rewind_in_outage(0), 40);
     EXPECT(1, command_run(&other, "mirror verify m"));
     close_all();
 }
