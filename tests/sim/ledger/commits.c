@@ -29,7 +29,7 @@ struct scan {
     int64_t next; /* Earlier batches are read, or deleted. */
     struct disk_log cursor;
     const struct meta_image *image; /* The leader's, while its log is read. */
-    uint32_t open_count; /* Batches whose markers it has not read yet. */
+    uint32_t open_count;            /* Batches whose markers it has not read yet. */
     uint32_t open_capacity;
     struct open_entry *open;
 };
@@ -50,11 +50,25 @@ static void end_transaction(struct ledger_entry *e, bool is_commit, int64_t offs
     if (e->latest != outcome && (e->latest != LEDGER_OPEN || e->changed_us > 0))
         e->changed_us = sim_now_us(e->log->ledger->sim);
     e->latest = outcome;
+    if (is_commit) e->commit_offset = offset;
     /* After a rewind, the outcome is the source's. */
     if (e->outcome != LEDGER_OPEN && !e->log->is_mirrored) return;
 
     e->outcome = outcome;
     e->marker_offset = offset;
+}
+
+/* The bucket's copy of a compacted log has committed records as plain batches, without markers.
+ * Such a batch repeats a commit that a leader has had. It proves none by itself. */
+static void read_plain_batch(struct ledger_entry *e)
+{
+    if (e->latest == LEDGER_COMMITTED) return;
+
+    for (const struct ledger_entry *x = ledger_same_id(e); x != NULL; x = x->same_id) {
+        if (x->base_offset != e->base_offset || x->commit_offset == 0) continue;
+        end_transaction(e, true, x->commit_offset);
+        return;
+    }
 }
 
 static void read_marker(struct scan *s, const struct txn_marker *marker,
@@ -92,7 +106,10 @@ static bool visit_batch(void *scan, struct slice batch, const struct record_batc
             e->excepted &= (uint16_t)~parsed.records;
         if (e->base_offset >= s->log->start) e->followed &= (uint16_t)~parsed.records;
         if (e->base_offset >= s->log->seen_end) links_check_own_batch(e, s->image);
-        if (!batch_is_transactional(header)) continue;
+        if (!batch_is_transactional(header)) {
+            read_plain_batch(e);
+            continue;
+        }
 
         s->open = grown32(s->open, s->open_count, &s->open_capacity, sizeof s->open[0]);
         s->open[s->open_count++] = (struct open_entry){e, header->producer_id};

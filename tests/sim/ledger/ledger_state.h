@@ -44,6 +44,7 @@ struct ledger_entry {
     bool reuses_offset;          /* Its log has had, and lost, another batch there. */
     enum ledger_outcome latest;  /* By the marker that a leader has committed last, */
     uint64_t changed_us;         /* and when that last replaced another outcome; 0: never. */
+    int64_t commit_offset;       /* Of its last commit marker, also a lost one; 0: none. */
     bool is_outcome_reported; /* reports_cover_outcome(), in the log that it is inherited from. */
     bool was_committed;       /* Before a restore from files made it open again. */
     bool has_other_commit;    /* Aborted here, but the bucket may have its commit. */
@@ -115,17 +116,17 @@ struct ledger_log {
     int64_t misled_end; /* Committed by a broker of the other cluster; 0: all of that is read. */
     uint64_t acked_us;
     int32_t leader_epoch_max;
-    int32_t unclean_epoch;           /* Of the last unclean election; */
-    struct meta_position unclean_at; /* the metadata with which its leader was first seen, */
-    uint32_t unclean_count;          /* and the number of entries then. */
-    int32_t deposed_epoch;           /* Of the last leader that ran beside a successor, */
-    uint64_t deposed_us;             /* and when; 0: never. */
-    uint64_t complete_us;            /* When a leader last had all replicas in sync. */
+    int32_t unclean_epoch;             /* Of the last unclean election; */
+    struct meta_position unclean_at;   /* the metadata with which its leader was first seen, */
+    uint32_t unclean_count;            /* and the number of entries then. */
+    int32_t deposed_epoch;             /* Of the last leader that ran beside a successor, */
+    uint64_t deposed_us;               /* and when; 0: never. */
+    uint64_t complete_us;              /* When a leader last had all replicas in sync. */
     struct ledger_retention retention; /* As it was asked for last. */
     struct ledger_retention older;     /* Of older metadata, while a leader has those. */
     uint32_t older_count;              /* Of the first entries, which are past that. */
-    uint32_t expired_count; /* Of the first entries, by an earlier limit or backlog. */
-    uint32_t raise_count;   /* 0: the last change was no raise. */
+    uint32_t expired_count;            /* Of the first entries, by an earlier limit or backlog. */
+    uint32_t raise_count;              /* 0: the last change was no raise. */
     struct meta_position raises[LEDGER_RAISES_MAX]; /* Of each term, the first that has it. */
     int64_t delete_retention_ms; /* The lowest that it has had. -1: it was never compacted. */
     bool is_mirrored;
@@ -134,10 +135,10 @@ struct ledger_log {
     uint64_t fenced_us;    /* When a leader was last seen with the fence of a switch. */
     bool has_had_limit;    /* While it was mirrored, its own settings would have deleted records. */
     uint64_t limits_index; /* The metadata in which such a limit was last looked for. */
-    int64_t start; /* Of the last leader. */
+    int64_t start;         /* Of the last leader. */
     int64_t local_start_max;
     uint64_t assigned_us[CLUSTER_BROKERS_MAX]; /* When a current leader last had it as a replica. */
-    int64_t tier_end_max; /* Of all manifests that were committed, also in lost metadata. */
+    int64_t tier_end_max;      /* Of all manifests that were committed, also in lost metadata. */
     struct object_id manifest; /* The last committed one in its own directory. */
     uint32_t listed_count;
     uint32_t listed_capacity;
@@ -175,7 +176,7 @@ struct ledger_log {
     bool is_copy; /* ledger_inherit_files() */
     bool has_owned_bucket;
     bool had_misled_replica; /* On a broker of the other cluster. */
-    bool borrows_objects; /* From its parent. */
+    bool borrows_objects;    /* From its parent. */
     /* Of the reader. */
     uint32_t final_passes;
     uint32_t deletion_count;
@@ -231,8 +232,8 @@ struct ledger_cluster {
     uint32_t loss_capacity;
     struct recorded_loss *losses;
     uint64_t leaderless_index; /* The metadata in which such epochs were last looked for. */
-    uint64_t image_index; /* The metadata in which deletions were last looked for, */
-    uint32_t log_count;   /* and for how many logs. */
+    uint64_t image_index;      /* The metadata in which deletions were last looked for, */
+    uint32_t log_count;        /* and for how many logs. */
     struct leader_scans *scans;
     uint64_t damaged_us;
     uint64_t manifests_index; /* The metadata in which manifests were last looked for, */
@@ -245,8 +246,8 @@ struct ledger_cluster {
     uint64_t copied_generation;
     uint64_t asked_copy_us; /* When its mirror was last connected to a copy of the source. */
     bool needs_takeover;
-    bool may_adopt; /* It may continue after the objects of another copy of the cluster. */
-    bool is_mixed;  /* A broker has joined another copy of it. */
+    bool may_adopt;     /* It may continue after the objects of another copy of the cluster. */
+    bool is_mixed;      /* A broker has joined another copy of it. */
     bool has_histories; /* Its metadata have META_LEVEL_HISTORY. */
     bool was_recovered; /* ledger_quorum_recovered() */
     uint32_t untiered_count;
