@@ -9,6 +9,7 @@
 
 struct partition_follow {
     int64_t reported_end; /* The highest log end offset sent to the leader of reported_epoch. */
+    int64_t leader_start; /* The log start offset in the last response of a leader; 0: none. */
     int32_t reported_epoch;
     bool may_be_behind;   /* After a repair, the log may end below reported_end. */
     bool is_proven;       /* In this run, the log has been empty or in the ISR (follow.h). */

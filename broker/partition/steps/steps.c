@@ -16,6 +16,7 @@
 #include "broker/partition/steps/waiters.h"
 #include "broker/partition/storage/recorded_history.h"
 #include "common/base/check.h"
+#include "common/base/min_max.h"
 #include "common/wall_clock.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
@@ -190,6 +191,17 @@ void partition_resign(struct partition *p)
     partition_mark_changed(p);
 }
 
+/* Returns the offset below which the partition's records are known to be deleted. This replica's
+ * log start offset may be higher after local retention, and fall again: when the leader uploads its
+ * longer log, or finds the records in the bucket. */
+static int64_t deleted_below(const struct partition *p)
+{
+    if (partition_is_tiered(p)) return p->tier.committed->start;
+
+    int64_t start = journal_start(p->journal);
+    return partition_leads(p) ? start : lower(start, p->follow.leader_start);
+}
+
 void partition_forget_producers(struct partition *p)
 {
     if (p->state != PARTITION_READY) return;
@@ -198,7 +210,7 @@ void partition_forget_producers(struct partition *p)
     int64_t expiry_ms = broker_config_or(p->host->image, o->id, "producer.id.expiration.ms",
                                          (int64_t)o->producer_expiry_ms);
     producers_forget(&p->producers, &(struct producers_age){
-                                        .log_start = partition_log_start(p),
+                                        .log_start = deleted_below(p),
                                         .is_compacted = p->config.is_compacted,
                                         .now_ms = env_now_ms(p->host->env),
                                         .wall_ms = wall_earliest_ms(p->host->env),

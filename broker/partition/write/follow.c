@@ -607,6 +607,8 @@ bool partition_on_fetch_result(struct partition *p, const struct partition_fetch
     if (p->mover.is_swapping) return true; /* The records are fetched again. */
     if (result->leader_epoch != p->replica.leader_epoch)
         return true; /* The response is for an earlier epoch. */
+    if (result->error == KAFKA_NONE && result->log_start >= 0)
+        p->follow.leader_start = result->log_start;
     if (p->fetcher.sent.is_for_comparison) return on_last_batch(p, result);
     if (result->error == KAFKA_OFFSET_OUT_OF_RANGE) return on_out_of_range(p, result);
     if (result->error == KAFKA_OFFSET_MOVED_TO_TIERED_STORAGE) return on_moved_to_bucket(p);

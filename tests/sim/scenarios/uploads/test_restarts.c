@@ -25,6 +25,7 @@ static void open_rig(void)
 {
     struct cluster_options o = upload_rig_options(2);
     o.broker.reserve_bytes = UPLOAD_SEGMENT_BYTES;
+    o.broker.producer_expiry_ms = o.broker.producer_check_ms = 1000;
     upload_rig_open(r, &o, 1);
     upload_rig_set(r, "remote.storage.enable=true local.retention.bytes=1");
 }
@@ -279,4 +280,63 @@ Test(restarts, tiering_that_begins_again_leaves_no_gap_below_the_log_of_a_follow
     upload_rig_set(r, "remote.storage.enable=true");
     cr_assert(sim_run_while_not(sim, has_objects, leader, sim_now_us(sim) + SETTLE_MS * 3000));
     cr_expect_geq(leader->tier.committed->end, 700);
+}
+
+static bool knows_producer(const struct partition *p)
+{
+    return producers_transaction(&p->producers, PRODUCER_ID).epoch == 0;
+}
+
+/* Its log start offset is higher than the leader's only until tiering begins again. */
+Test(restarts, a_follower_keeps_the_producers_of_records_that_only_the_leader_has)
+{
+    upload_rig_set(r, "local.retention.bytes=-2");
+    write_idempotent();
+    upload_rig_fill(r, 0, 24);
+    await_follower();
+    executor_raise_start(follower(), journal_active_base(follower()->journal), PROOF_REQUESTED);
+    upload_rig_set(r, "remote.storage.enable=false remote.log.delete.on.disable=true");
+    await_follower();
+    cr_assert_gt(partition_log_start(follower()), 1);
+    cr_assert_eq(partition_log_start(cluster_rig_partition(r, 0)), 0);
+
+    upload_rig_set(r, "remote.storage.enable=true");
+    await_follower();
+    cr_assert_eq(partition_log_start(follower()), 0);
+    cr_expect(knows_producer(follower()));
+}
+
+Test(restarts, it_forgets_them_when_the_leader_deletes_the_records)
+{
+    upload_rig_set(r, "remote.storage.enable=false remote.log.delete.on.disable=true");
+    write_idempotent();
+    upload_rig_fill(r, 0, 24);
+    await_follower();
+    cr_assert(knows_producer(follower()));
+
+    upload_rig_set(r, "retention.bytes=1");
+    await_follower();
+    cr_expect_not(knows_producer(follower()));
+}
+
+/* As if restored controllers lacked the uploads, which the leader will find in the bucket. */
+Test(restarts, a_leader_keeps_the_producers_until_its_start_is_committed)
+{
+    write_idempotent();
+    upload_rig_fill(r, 0, 24);
+    await_follower();
+    struct partition *p = cluster_rig_partition(r, 0);
+    int64_t local = journal_start(p->journal);
+    cr_assert_gt(local, 1);
+    const struct producer *known = p->producers.by_id;
+    cr_assert_not_null(known);
+
+    struct meta_tier current = *p->tier.committed;
+    *p->tier.committed = meta_tier_empty(0, -1, false);
+    partition_forget_producers(p);
+    cr_expect_eq(known->gone_ms, 0);
+    *p->tier.committed = meta_tier_empty(local, -1, false);
+    partition_forget_producers(p);
+    cr_expect_neq(known->gone_ms, 0);
+    *p->tier.committed = current;
 }
