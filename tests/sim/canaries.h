@@ -27,7 +27,7 @@
     X(waiting_any_batch, DEFAULT, \
       3, "a follower gets the bytes of another batch that waits for it") \
     X(send_before_durable, DEFAULT, \
-      16, "Raft messages are sent before the writes they depend on are durable") \
+      13, "Raft messages are sent before the writes they depend on are durable") \
     X(decide_on_committed, DEFAULT, \
       1, "decisions are made on the committed image, not on the tentative one") \
     X(isr_any_broker_epoch, DEFAULT, \
