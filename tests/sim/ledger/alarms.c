@@ -71,13 +71,18 @@ static struct histories histories_of(const struct partition *p)
     return meta_log_histories(state_of(p), recorded_history_of(p), partition_last_epoch(p));
 }
 
+static struct history_match match_of(const struct partition *a, const struct partition *b)
+{
+    const struct histories history_a = histories_of(a), history_b = histories_of(b);
+    return history_compare(&history_a, &history_b);
+}
+
 /* Returns the offset up to which the controller can compare two logs; -1: not at all. It learns
  * only their last epochs. After a fork, two histories may use one epoch for different leaders.
  * They may also have one record with two epochs, because a download appends it in a new one. */
 static int64_t compared_until(const struct partition *a, const struct partition *b)
 {
-    const struct histories history_a = histories_of(a), history_b = histories_of(b);
-    int32_t forked_epoch = history_compare(&history_a, &history_b).comparable_epoch_end;
+    int32_t forked_epoch = match_of(a, b).comparable_epoch_end;
     struct log_epoch of_a[LOG_EPOCHS_MAX], of_b[LOG_EPOCHS_MAX];
     uint32_t count_a = partition_last_epochs(a, of_a), count_b = partition_last_epochs(b, of_b);
     int64_t end = -1;
@@ -125,10 +130,9 @@ static void note_election(const struct cluster *c, const struct meta_image *imag
         /* Another log shows which records are committed only as far as it can be compared. */
         if (elected != NULL && p != elected && earliest_fork(elected) < INT64_MAX)
             watermark = lower(watermark, compared_until(elected, p));
-        if (elected != NULL && state_of(elected) != NULL) {
-            fork = partition_match(elected, state_of(elected)).comparable_end;
-            if (fork < watermark) watermark = fork;
-        }
+        /* Either log may have missed a fork that uses epochs again, such as a recopy. */
+        if (elected != NULL && p != elected)
+            watermark = lower(watermark, match_of(elected, p).comparable_end);
         if (watermark > v->unforked_below) v->unforked_below = watermark;
     }
     v->has_ended_uncleanly = true;
