@@ -153,6 +153,8 @@ bool history_may_have_two_losses(const struct histories *h, int32_t leader_epoch
     for (uint32_t i = 1; i < count_of(h); i++) {
         const struct log_history *x = &h->list[i];
         if (x->first_epoch <= leader_epoch) continue;
+        /* An import begins with a fork that stands for Kafka's elections. It has no leader here. */
+        if (x->first_epoch == h->list[0].first_epoch) continue;
         /* The other two may stand for a copy. */
         if (x->cause == HISTORY_COPY || x->cause == HISTORY_MERGED || x->cause == HISTORY_REFILL)
             return true;

@@ -27,6 +27,19 @@ Test(history, the_common_end_is_the_lowest_fork_since_the_common_ancestor)
     cr_expect(m.common_end == 150 && m.comparable_epoch_end == 9 && m.comparable_end == INT64_MAX);
 }
 
+Test(history, an_import_is_one_loss)
+{
+    struct histories h = {3,
+                          {{.first_epoch = 4},
+                           fork_of(0, 4, 0, HISTORY_UNKNOWN),
+                           fork_of(2, 5, 100, HISTORY_ELECTION)}};
+    cr_expect_not(history_may_have_two_losses(&h, 3));
+
+    history_fork(&h, fork_of(3, 7, 100, HISTORY_ELECTION));
+    cr_expect(history_may_have_two_losses(&h, 3));
+    cr_expect_not(history_may_have_two_losses(&h, 5));
+}
+
 Test(history, epochs_are_not_compared_above_a_rewind)
 {
     const struct histories log = {1, {FIRST}};
