@@ -9,6 +9,7 @@ import multiprocessing
 import multiprocessing.connection
 import operator
 import select
+import signal
 import ssl
 import struct
 import time
@@ -16,6 +17,7 @@ from collections.abc import Callable
 
 from kafka_wire import FETCH, PRODUCE, array, octets, string
 from replay.link import Link, frame
+from scenario_subject import SIGNALS
 
 IN_FLIGHT = 5  # The Java producer's default.
 STALL_S = 60
@@ -176,6 +178,7 @@ class Client:
 
 
 def run_child(job: Job, pipe: multiprocessing.connection.Connection) -> None:
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, SIGNALS)
     try:
         pipe.send(Client(job).run())
     except (OSError, RuntimeError) as error:
@@ -189,10 +192,14 @@ def run_all(jobs: list[Job], watch: Callable[[], None]) -> Result:
         for job in jobs:
             ours, theirs = context.Pipe(duplex=False)
             process = context.Process(target=run_child, args=(job, theirs), daemon=True)
-            process.start()
+            signal.pthread_sigmask(signal.SIG_BLOCK, SIGNALS)  # Python discards an exception that a signal raises in its hooks of a fork.
+            try:
+                process.start()
+                processes.append(process)
+            finally:
+                signal.pthread_sigmask(signal.SIG_UNBLOCK, SIGNALS)
             theirs.close()
             pipes.append(ours)
-            processes.append(process)
         while pipes:
             watch()
             for pipe in multiprocessing.connection.wait(pipes, 1):
