@@ -288,6 +288,21 @@ static void set_limits(struct tier_round *r)
     r->own_retention = plan_own_retention(p, end);
 }
 
+/* A new leader's high watermark may be behind, for as long as its ISR is too small. */
+static int64_t watermark_to_store(const struct tier_round *r)
+{
+    const struct partition *p = r->upload->partition;
+    const struct manifest *m = &r->revision.manifest;
+    int64_t watermark = p->replica.high_watermark;
+    /* For rule 5. */
+    if (r->work == WORK_CLEAR && !p->config.is_compacted && watermark < m->end) watermark = m->end;
+    /* A log may be reset to the offset in an empty copy, so that must be a committed one. */
+    if (m->is_copy && (r->work == WORK_CLEAR || manifest_is_empty(m))) return watermark;
+
+    /* Earlier leaders may have committed all of these. A restore must not omit them silently. */
+    return watermark > p->replica.epoch_start ? watermark : p->replica.epoch_start;
+}
+
 static void start_finishing(struct tier_round *r)
 {
     const struct partition *p = r->upload->partition;
@@ -302,11 +317,8 @@ static void start_finishing(struct tier_round *r)
     m->written_ms = tier_wall_ms(r->host);
     set_writer(r);
     m->previous = v->base.manifest;
-    m->high_watermark = p->replica.high_watermark;
-    /* For rule 5. A new leader's high watermark may be behind. */
-    if (r->work == WORK_CLEAR && !p->config.is_compacted && m->high_watermark < m->end)
-        m->high_watermark = m->end;
     m->is_copy = (r->mode != TIER_TIERED && r->work != WORK_REWIND) || v->base.is_copy;
+    m->high_watermark = watermark_to_store(r);
     start(r, ROUND_FINISHING, finish);
 }
 

@@ -355,10 +355,12 @@ static int take_result(struct search *s, struct partition_plan *out)
     int64_t end = list->count > 0 ? list->items[list->count - 1].end_offset : 0;
     bool is_damaged = s->cause != NULL || s->inventory.gap_count > 0;
     bool has_unlisted = end > higher(m->end, s->tier.end);
-    *out = (struct partition_plan){.tier = s->tier,
-                                   .manifest_ms = m->written_ms,
-                                   .manifest_high_watermark = m->high_watermark,
-                                   .known_end = higher(higher(m->high_watermark, saved->end), end)};
+    bool may_be_too_low = m->is_copy && manifest_is_empty(m);
+    *out =
+        (struct partition_plan){.tier = s->tier,
+                                .manifest_ms = m->written_ms,
+                                .manifest_high_watermark = may_be_too_low ? -1 : m->high_watermark,
+                                .known_end = higher(higher(m->high_watermark, saved->end), end)};
     if (is_damaged || s->source->entry != NULL || (has_unlisted && s->source->takes_unlisted)) {
         int rc = rebuild(s);
         if (rc != 0) return rc;

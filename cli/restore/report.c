@@ -39,7 +39,8 @@ static int64_t complete_until(const struct restore *r, const struct topic_plan *
 
     /* A producer's clock may be ahead. */
     int64_t ms = newest_of(p) < p->manifest_ms ? newest_of(p) : p->manifest_ms;
-    if (p->manifest_ms > 0 && p->manifest_high_watermark <= p->tier.end) ms = p->manifest_ms;
+    bool has_all = p->manifest_high_watermark >= 0 && p->manifest_high_watermark <= p->tier.end;
+    if (p->manifest_ms > 0 && has_all) ms = p->manifest_ms;
     if (restore_is_future(r, p->manifest_ms)) ms = -1;
     if (restore_is_future(r, r->backup.cluster.ends_ms)) return ms;
 

@@ -63,7 +63,7 @@ struct partition_plan {
     bool is_extended;                /* Earlier releases cannot read the manifest. */
     int64_t known_end;               /* The source had at least the records below it. */
     int64_t manifest_ms;             /* When the manifest was written, ... */
-    int64_t manifest_high_watermark; /* ... and where the source ended then. */
+    int64_t manifest_high_watermark; /* ... and where the source ended then; -1: unknown. */
     char *damage;                    /* What is missing or corrupt in the bucket; or NULL. */
     int64_t lost_count;              /* Of the offsets below tier.end, by that damage. */
     int64_t unlisted_end;            /* Objects without a manifest reach this offset; 0: none. */
@@ -76,7 +76,7 @@ enum outcome { OUTCOME_RESTORED, OUTCOME_EXISTED, OUTCOME_KEPT, OUTCOME_FAILED, 
 
 struct topic_plan {
     const struct saved_topic *saved;
-    char *name; /* In the new cluster. */
+    char *name;     /* In the new cluster. */
     struct uuid id; /* By this one, the target recognizes an earlier restore. */
     struct remote_dir dir;
     bool has_objects;
@@ -139,12 +139,12 @@ struct restore {
     struct backup_name backup_name;
     struct writer backup_bytes;
     struct backup backup;
-    struct strings topic_dirs; /* In the source's directory. */
-    struct kept_names entries; /* Its quarantine. */
+    struct strings topic_dirs;   /* In the source's directory. */
+    struct kept_names entries;   /* Its quarantine. */
     struct restored_entry entry; /* That of --entry. */
-    const char *why_stale;     /* What shows that the source had later metadata; or NULL. */
-    int64_t now_ms;            /* When the backup, and then the manifests, had been read. */
-    void **owned;              /* What is added to the backup. */
+    const char *why_stale;       /* What shows that the source had later metadata; or NULL. */
+    int64_t now_ms;              /* When the backup, and then the manifests, had been read. */
+    void **owned;                /* What is added to the backup. */
     size_t owned_count;
 
     struct topic_plan *topics;

@@ -35,7 +35,9 @@ struct manifest {
     int64_t written_ms;
     int64_t start;
     int64_t end;
-    int64_t high_watermark; /* At that time. A restore reports the records up to it as missing. */
+    /* At that time; a restore reports the records up to it as missing. A new leader's may be too
+     * low, so it is at least the start of the leader's epoch, except in an empty copy. */
+    int64_t high_watermark;
     bool is_copy;
     struct epochs epochs; /* Of [start, end). */
     struct remote_dir *origins;
@@ -49,6 +51,11 @@ struct manifest {
     uint64_t generation;           /* The number of that image's. */
     struct object_id previous;     /* The manifest that was committed in that image. */
 };
+
+static inline bool manifest_is_empty(const struct manifest *m)
+{
+    return m->pages.count == 0 && m->objects.count == 0;
+}
 
 /* ---- Reading. Decoders return 0, -ERR_CORRUPT, or -ERR_UNSUPPORTED for a later format. ---- */
 

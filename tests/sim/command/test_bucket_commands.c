@@ -306,6 +306,65 @@ Test(bucket_commands, the_start_offset_in_a_backup_deletes_no_records_of_a_later
     cr_expect(t->start <= 20 && t->end == 30, "%s", last.out);
 }
 
+/* Broker 1 leads again, with the high watermark of its checkpoint. That cannot advance, because the
+ * ISR is too small. Returns a time before the last record. */
+static int64_t restart_with_old_watermark(const char *settings, uint32_t count)
+{
+    open_with(2);
+    upload_rig_set(r, "min.insync.replicas=2");
+    upload_rig_set(r, settings);
+    for (uint32_t i = 0; i + 1 < count; i++) upload_rig_put(r, 0, (int)i, false);
+    cluster_rig_run_ms(r, 500);
+    int64_t before_ms = env_wall_ms(first()->host->env);
+    upload_rig_put(r, 0, (int)count, false);
+    sim_node_kill(r->cluster.brokers[0].node);
+    kill_broker(2);
+    start_broker(1);
+    WAIT(state()->leader == 1);
+    cluster_rig_run_ms(r, 1000);
+    cr_assert_lt(first()->replica.high_watermark, count);
+    return before_ms;
+}
+
+static const json_t *planned_row(void)
+{
+    run(0, "restore --config broker.properties --topic data=NEW --dry-run --json");
+    const json_t *topic = json_array_get(json_object_get(command_json(last), "topics"), 0);
+    const json_t *row = json_array_get(json_object_get(topic, "partitions"), 0);
+    cr_assert_not_null(row, "%s", last.out);
+    return row;
+}
+
+static int64_t number_in(const json_t *row, const char *key)
+{
+    return json_integer_value(json_object_get(row, key));
+}
+
+Test(bucket_commands, the_manifest_of_a_new_leader_does_not_hide_the_records_above_its_watermark)
+{
+    int64_t before_ms = restart_with_old_watermark("cleanup.policy=delete", 15);
+    upload_rig_set(r, "remote.storage.enable=true remote.upload.interval.ms=200");
+    cluster_rig_run_ms(r, 10000);
+    cr_assert_gt(upload_rig_tier(r, 0)->manifest_size, 0);
+    cr_assert_lt(upload_rig_tier(r, 0)->end, 15);
+
+    const json_t *row = planned_row();
+    cr_expect_leq(number_in(row, "missing_after_ms"), before_ms, "%s", last.out);
+    cr_expect_eq(number_in(row, "end_offset") + number_in(row, "known_missing"), 15);
+}
+
+Test(bucket_commands, a_copy_that_a_new_leader_has_deleted_is_not_called_complete)
+{
+    int64_t before_ms =
+        restart_with_old_watermark("cleanup.policy=compact remote.upload.interval.ms=1", 5);
+    first()->replica.high_watermark = 0; /* As if it had died before its first checkpoint. */
+    cr_assert_gt(upload_rig_tier(r, 0)->object_count, 0);
+    upload_rig_set(r, "remote.log.copy.disable=true");
+    WAIT(upload_rig_tier(r, 0)->object_count == 0);
+
+    cr_expect_leq(number_in(planned_row(), "missing_after_ms"), before_ms, "%s", last.out);
+}
+
 /* ---- A failover during a rewind ---- */
 
 /* The mirror is paused and has no source, so the test finds the divergence. */
