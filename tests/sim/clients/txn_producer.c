@@ -14,6 +14,7 @@
 #include "tests/sim/clients/group_requests.h"
 #include "tests/sim/clients/txn_errors.h"
 #include "tests/sim/clients/txn_writes.h"
+#include "tests/sim/ledger/ledger.h"
 
 #define RETRY_MS 100
 #define DELIVERY_MS 8000
@@ -52,7 +53,8 @@ struct txn_producer {
     bool needs_epoch;         /* A request of this epoch may still arrive, or has failed. */
     bool was_refused;         /* This epoch has had an error that cannot be retried. */
 
-    uint32_t txn; /* Its number in the history. */
+    uint32_t txn;      /* Its number in the history. */
+    uint64_t first_id; /* None of its records has a lower ID. */
     enum ending ending;
     bool has_offset;
     bool may_reopen;      /* A late AddPartitionsToTxn may begin it again after its end. */
@@ -192,6 +194,7 @@ static void begin(struct txn_producer *p)
         return;
     }
     p->txn = txn_history_begin(p->txns, p->who.id);
+    p->first_id = p->c.history->record_count;
     p->times.begin_us = now_us(p);
     p->ending = draw_ending(p);
     p->may_reopen = false;
@@ -222,11 +225,21 @@ static bool wants_commit(const struct txn_producer *p)
     return p->ending == ENDING_COMMIT || p->ending == ENDING_HANG;
 }
 
+static void announce_commit(const struct txn_producer *p)
+{
+    const struct history *h = p->c.history;
+    for (uint64_t id = p->first_id; id < h->record_count; id++) {
+        const struct record_info *r = &h->records[id];
+        if (r->txn == p->txn && r->place == 0) ledger_commit_requested(h->cluster, id);
+    }
+}
+
 static bool send_end(struct txn_producer *p, uint32_t broker)
 {
     struct txn_info *txn = txn_history_find(p->txns, p->txn);
     if (wants_commit(p) && !txn->wants_commit) {
         txn->wants_commit = true;
+        announce_commit(p);
         txn->is_zombie = p->initialized_us < p->txns->ids[p->who.id].fenced_us;
         p->txns->counts.zombies += txn->is_zombie;
     }

@@ -285,10 +285,10 @@ void ledger_will_abort(struct ledger_log *log, uint64_t first_id, uint32_t count
     for (uint32_t i = 0; i < count; i++) log->ledger->records[first_id + i].will_abort = true;
 }
 
-void ledger_commit_requested(struct ledger_log *log, uint64_t first_id)
+void ledger_commit_requested(struct cluster *c, uint64_t first_id)
 {
-    CHECK(first_id < log->ledger->record_count);
-    log->ledger->records[first_id].is_commit_requested = true;
+    CHECK(first_id < c->ledger->record_count);
+    c->ledger->records[first_id].is_commit_requested = true;
 }
 
 void ledger_acked(struct ledger_log *log, struct slice batch, int64_t base_offset)

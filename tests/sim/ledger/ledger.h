@@ -86,7 +86,7 @@ void ledger_produced(struct ledger_log *log, uint64_t first_id, uint32_t count);
 /* Their producer will never ask to commit their transaction. */
 void ledger_will_abort(struct ledger_log *log, uint64_t first_id, uint32_t count);
 /* The producer of this batch sends the request to commit its transaction. */
-void ledger_commit_requested(struct ledger_log *log, uint64_t first_id);
+void ledger_commit_requested(struct cluster *c, uint64_t first_id);
 /* The batch, as it was sent, is acknowledged with acks=all. */
 void ledger_acked(struct ledger_log *log, struct slice batch, int64_t base_offset);
 /* Returns the time of the last such call; 0: there was none. */

@@ -203,7 +203,7 @@ static void on_response(struct client *c, uint32_t broker, int16_t api, const vo
 static bool send_end(struct writer_client *w)
 {
     for (uint32_t i = 0; i < w->written_count && w->will_commit; i++)
-        ledger_commit_requested(w->written[i].log, w->written[i].first_id);
+        ledger_commit_requested(w->c.cluster, w->written[i].first_id);
     return txn_send_end(&w->sender, w->coordinator, w->will_commit);
 }
 
