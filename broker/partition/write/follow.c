@@ -573,23 +573,8 @@ static bool on_records(struct partition *p, const struct partition_fetch_result 
     return is_valid;
 }
 
-/* The leader has not validated our log end. */
-static bool on_last_batch(struct partition *p, const struct partition_fetch_result *result)
+static bool on_unproved(struct partition *p, const struct partition_fetch_result *result)
 {
-    if (last_batch_offset(p) != p->fetcher.sent.offset) return true;
-    /* The leader's log begins later. */
-    if (result->error == KAFKA_OFFSET_OUT_OF_RANGE ||
-        result->error == KAFKA_OFFSET_MOVED_TO_TIERED_STORAGE) {
-        last_batch_pass(p);
-        return true;
-    }
-    if (result->error != KAFKA_NONE) return false;
-    if (result->diverging_end >= 0) return on_divergence(p, result);
-
-    enum last_batch found = last_batch_compare(p, result);
-    if (found == LAST_BATCH_FITS) last_batch_pass(p);
-    if (found != LAST_BATCH_UNPROVED) return found == LAST_BATCH_FITS;
-
     struct log_facts f = facts_of(p, LOG_EVENT_RECORDS, result->log_start);
     f.answer.high_watermark = -1;
     f.answer.is_misfit = true;
@@ -599,6 +584,28 @@ static bool on_last_batch(struct partition *p, const struct partition_fetch_resu
     p->follow.reported_end = 0;
     executor_apply(p, v);
     return false;
+}
+
+/* The leader has not validated our log end. */
+static bool on_last_batch(struct partition *p, const struct partition_fetch_result *result)
+{
+    if (last_batch_offset(p) != p->fetcher.sent.offset) return true;
+    if (result->error == KAFKA_OFFSET_OUT_OF_RANGE) {
+        /* Such a leader could accept our log end, and its start would then delete our records. */
+        bool starts_after_batch = result->log_start > p->fetcher.sent.offset &&
+                                  result->log_start <= replica_fetch_offset(&p->replica);
+        return starts_after_batch ? on_unproved(p, result) : on_out_of_range(p, result);
+    }
+    if (result->error == KAFKA_OFFSET_MOVED_TO_TIERED_STORAGE) {
+        last_batch_pass(p);
+        return true;
+    }
+    if (result->error != KAFKA_NONE) return false;
+    if (result->diverging_end >= 0) return on_divergence(p, result);
+
+    enum last_batch found = last_batch_compare(p, result);
+    if (found == LAST_BATCH_FITS) last_batch_pass(p);
+    return found == LAST_BATCH_UNPROVED ? on_unproved(p, result) : found == LAST_BATCH_FITS;
 }
 
 bool partition_on_fetch_result(struct partition *p, const struct partition_fetch_result *result)

@@ -5,6 +5,7 @@
  *   (1) Until then, the follower fetches below the end of the elected log. That fetch cannot get it
  *       into the ISR.
  *   (2) A truncation, or another leader epoch, requires a new comparison.
+ *   (3) A batch that the leader has deleted is not proved. One only in the bucket passes.
  */
 #ifndef BROKER_PARTITION_WRITE_LAST_BATCH_H
 #define BROKER_PARTITION_WRITE_LAST_BATCH_H

@@ -5,6 +5,7 @@
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/storage/mover.h"
 #include "broker/partition/storage/recorded_history.h"
+#include "broker/partition/storage/retention.h"
 #include "journal/format/files.h"
 #include "proto/meta/meta_history.h"
 #include "proto/meta/saved_tier.h"
@@ -12,6 +13,7 @@
 #include "proto/msg/cluster/elect_leaders.h"
 #include "tests/sim/oracles/histories.h"
 #include "tests/sim/scenarios/races/race_rig.h"
+#include "tests/sim/scenarios/removal/quarantined.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
 #include "tests/sim/world/sim_files.h"
 #include "tests/sim/world/sim_watch.h"
@@ -363,9 +365,9 @@ static void write_alone(int32_t id, int32_t epoch, uint32_t count)
 }
 
 /* The same, but the restored controller has a clean election, so nothing forks. */
-static bool are_equal_without_fork(uint32_t old_count, uint32_t new_count)
+static void reuse_without_fork(struct cluster_options o, uint32_t old_count, uint32_t new_count)
 {
-    open_with(race_options(2));
+    open_with(o);
     upload_rig_set(&rig, "min.insync.replicas=2");
     back_up_controller();
     int32_t epoch = race_state()->leader_epoch + 5;
@@ -379,6 +381,11 @@ static bool are_equal_without_fork(uint32_t old_count, uint32_t new_count)
     write_alone(1, epoch, new_count);
     cr_assert_null(race_state()->ancestors);
     kill_all();
+}
+
+static bool are_equal_without_fork(uint32_t old_count, uint32_t new_count)
+{
+    reuse_without_fork(race_options(2), old_count, new_count);
     recover_quorum();
     return are_equal_at(9);
 }
@@ -396,4 +403,63 @@ Test(histories, also_in_the_log_of_the_restored_controllers)
 Test(histories, also_if_both_logs_end_at_the_same_offset)
 {
     cr_expect(are_equal_without_fork(4, 4));
+}
+
+/* Broker 1 leads with 9 records. Broker 2 has `count` others from offset 5, and cannot reach it. */
+static void recover_apart(struct cluster_options o, uint32_t count)
+{
+    reuse_without_fork(o, count, 4);
+    sim_block_both(race_node(1), race_node(2), true);
+    recover_quorum();
+    await_lead(1);
+    cr_assert_eq(journal_written(race_replica(2)->journal), 5 + count);
+}
+
+static uint32_t saved_segment_count(void)
+{
+    return quarantined_in(sim_node_fs(race_node(2)), CLUSTER_LOG_DIR, ".log").file_count;
+}
+
+static void fail_read_of_last_batch(uint32_t count)
+{
+    struct cluster_options o = race_options(2);
+    o.world.read_again_ppm = 1000000; /* Each read needs a job. */
+    recover_apart(o, count);
+    sim_heal_all(rig.cluster.sim);
+    AWAIT(!LIST_EMPTY(&race_replica(2)->host->waiters.read_jobs));
+    sim_disk_break(race_node(2), files_segment(REPLICA_DIR, 0, ".log").text);
+    AWAIT(sim_counts(rig.cluster.sim)->io_errors > 0);
+    sim_disk_break(race_node(2), NULL);
+    cr_expect(are_equal_at(9));
+}
+
+Test(histories, a_failed_read_of_the_last_batch_hides_no_difference)
+{
+    fail_read_of_last_batch(2);
+    cr_expect_eq(saved_segment_count(), 1);
+}
+
+Test(histories, a_failed_read_of_the_last_batch_resets_no_equal_log)
+{
+    fail_read_of_last_batch(0);
+    cr_expect_eq(saved_segment_count(), 0);
+}
+
+static bool is_saved_after_retention(int64_t start)
+{
+    recover_apart(race_options(2), 2);
+    retention_delete_below(cluster_rig_partition(&rig, 0), start);
+    sim_heal_all(rig.cluster.sim);
+    race_expect_in_sync(2, start, 9);
+    return saved_segment_count() == 1;
+}
+
+Test(histories, a_follower_saves_its_log_if_the_leader_starts_at_its_end)
+{
+    cr_expect(is_saved_after_retention(7));
+}
+
+Test(histories, also_if_the_leader_starts_above_its_end)
+{
+    cr_expect(is_saved_after_retention(8));
 }
