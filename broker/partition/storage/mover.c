@@ -47,6 +47,7 @@ struct dir_move {
     bool is_checked;   /* The copy is a prefix of the replica. */
     bool is_ending;    /* The replica stops or has failed: the next run continues with the copy. */
     uint32_t truncations; /* Truncations of the replica at that check. */
+    int64_t inner_start;  /* The copy was reset to the batch that has this offset inside; 0: no. */
     struct journal *journal;
     struct producers producers;
     struct move_job *job; /* In flight, or NULL. */
@@ -430,6 +431,7 @@ static void reset_to_snapshot(struct partition *p, int64_t offset, struct slice 
     p->mover.move->phase = MOVE_RESETTING;
     p->mover.move->is_checked = true; /* It will be empty. */
     p->mover.move->has_reached_end = false;
+    p->mover.move->inner_start = 0;
     p->mover.move->truncations = p->steps.truncation_count;
     executor_reset_copy(p->mover.move->journal, offset, snapshot);
 }
@@ -550,6 +552,7 @@ static void on_read(struct partition *p, struct move_job *x)
             /* The log start offset lies within this batch (DeleteRecords). The copy starts with
              * this batch. */
             reset(p, header.base_offset);
+            m->inner_start = end;
             return;
         }
         uint32_t at = (uint32_t)(batch.data - x->bytes->data);
@@ -649,10 +652,11 @@ void mover_turn(struct partition *p)
     bool is_at_end = from == to || m->has_reached_end;
     if (!p->mover.is_swapping && is_at_end && !maybe_hold(p, from, to)) return;
     if (from < to) {
-        /* The local start may lie within the first batch of an empty copy. If the replica is empty
-         * or the bucket has earlier records, the read stays out of range, which resets the copy. */
+        /* The local start may lie within the first batch of an empty copy. No whole batch may be
+         * skipped: the copy's producers would miss it. In every other case, also if the replica is
+         * empty or the bucket has earlier records, a read out of range resets the copy. */
         int64_t start = journal_start(p->journal);
-        bool may_skip = journal_start(copy) == from && start <= partition_log_start(p);
+        bool may_skip = start == m->inner_start && start <= partition_log_start(p);
         if (may_skip && from < start && start < to) from = start;
         copy_more(p, from, to);
         return;

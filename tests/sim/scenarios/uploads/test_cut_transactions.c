@@ -1,10 +1,13 @@
-/* Transactions at the tier end, whose markers are lost with the log. */
+/* Transactions at the tier end, whose markers are lost with the log or deleted during a move. */
 #include <string.h>
 
 #include "broker/partition/remote/remote.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/tier.h"
+#include "broker/partition/storage/mover.h"
 #include "broker/partition/write/produce.h"
+#include "proto/config/topic_configs.h"
+#include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/cluster/elect_leaders.h"
 #include "proto/msg/data/produce.h"
 #include "tests/sim/scenarios/uploads/recovery_rig.h"
@@ -278,4 +281,81 @@ Test(cut_transactions, a_follower_does_not_keep_a_transaction_that_the_new_leade
     upload_rig_fill(r, 0, 1);
     sim_node_kill(r->cluster.brokers[0].node);
     AWAIT(has_leader() && partition_last_stable(first()) == 11);
+}
+
+static void write_two_in_one_batch(void)
+{
+    struct record_spec record = {.timestamp_ms = env_wall_ms(first()->host->env)};
+    struct record_spec records[] = {record, record};
+    struct batch_spec spec = batch_spec_of(records, 2);
+    struct writer bytes = writer_with(UPLOAD_VALUE_BYTES);
+    kafka_batch_build(&spec, &bytes);
+    struct buf *batch = buf_of(writer_slice(&bytes));
+    int64_t end;
+    cr_assert_eq(partition_append_internal(first(), batch, &end), KAFKA_NONE);
+    buf_unref(batch);
+    writer_close(&bytes);
+}
+
+static void hold_moves_for_10_s(void)
+{
+    struct incremental_alter_configs_request_config config = {
+        .name = slice_of_text("replica.alter.log.dirs.io.max.bytes.per.second"),
+        .value = slice_of_text("1000")};
+    struct incremental_alter_configs_request_resource cluster = {
+        CONFIG_RESOURCE_BROKER, slice_of_text(""), {&config, 1}};
+    cluster_rig_send(r, KAFKA_API_INCREMENTAL_ALTER_CONFIGS,
+                     &(struct incremental_alter_configs_request){.resources = {&cluster, 1}});
+    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+    struct partition_host *host = first()->host;
+    AWAIT(host->throttles[THROTTLE_MOVING].rate == 1000);
+    throttle_spend(&host->throttles[THROTTLE_MOVING], 10000, env_now_ms(host->env));
+}
+
+/* The local log starts at 10, within a transaction. Its marker is at 12, and a batch has 13 and 14.
+ * The copy gets the producers at 10, and is still empty when the records below `start` go. */
+static void move_while_deleting_below(int64_t start)
+{
+    struct cluster_options o = upload_rig_options(1);
+    o.log_dir_count = 2;
+    upload_rig_open(r, &o, 1);
+    upload_rig_set(r, ENABLE " local.retention.bytes=1");
+    upload_rig_fill(r, 0, 9);
+    write_in_transaction(COMMITS, 0);
+    upload_rig_fill(r, 0, 1);
+    write_in_transaction(COMMITS, 1);
+    produce_end_transaction(first(), COMMITS, true);
+    write_two_in_one_batch();
+    upload_rig_fill(r, 0, 1);
+    AWAIT(journal_start(first()->journal) == 10);
+    upload_rig_set(r, "local.retention.bytes=-2");
+
+    hold_moves_for_10_s();
+    uint32_t to = 1 - first()->dir;
+    cr_assert_eq(mover_begin(first(), to, &(struct move_space){0}), KAFKA_NONE);
+    cluster_rig_run_ms(r, 500);
+    upload_rig_delete_records(r, start);
+    AWAIT(journal_start(first()->journal) == start);
+    int64_t size_bytes, lag;
+    cr_assert(mover_progress(first(), &to, &size_bytes, &lag));
+    cr_assert(size_bytes == 0 && lag == 6);
+    AWAIT(first()->dir == to && mover_is_idle(first()));
+
+    restart_brokers(sim_node_kill);
+    cr_expect_eq(journal_written(first()->journal), 16);
+    cr_expect_eq(partition_last_stable(first()), 16);
+    struct record_batch_header next = {
+        .producer_id = COMMITS, .producer_epoch = 3, .base_sequence = 2};
+    cr_expect_eq(producers_check(&first()->producers, &next, &(struct producer_batch){0}),
+                 PRODUCERS_NEXT);
+}
+
+Test(cut_transactions, a_move_keeps_no_transaction_whose_marker_is_deleted_before_it_is_copied)
+{
+    move_while_deleting_below(13);
+}
+
+Test(cut_transactions, a_move_keeps_no_such_transaction_if_the_new_start_is_within_a_batch)
+{
+    move_while_deleting_below(14);
 }
