@@ -16,8 +16,8 @@
 #include "tests/sim/share/share_clients.h"
 
 #define HALT_GRACE_US 5000000u /* The longest delay until a node notices a disk error. */
-#define TURNS_MAX 10000000u    /* The costliest runs take a tenth of this, */
-#define IDLE_TURNS_PER_MS 10u  /* apart from their idle time. */
+#define TURNS_MAX 10000000u    /* For each cluster, */
+#define IDLE_TURNS_PER_MS 10u  /* apart from the idle time of the run. */
 
 static struct run *current; /* For run_report_crash(). */
 
@@ -32,21 +32,22 @@ static struct run *run_of(struct run *first, const struct sim_node *node)
     return peer != NULL && cluster_node_of(&peer->cluster, node) != NULL ? peer : first;
 }
 
-/* Every phase has a limit in simulated time, but a busy node can make that very long. */
-static void check_busy(const struct run *first, const struct sim_node *node)
+/* Every phase has a limit in simulated time, but a busy node can make that very long. Each cluster
+ * has its own count, because the timers of all clusters run while the operator works on one. */
+static void check_busy(const struct run *first, struct run *r, const struct sim_node *node)
 {
-    struct sim *sim = first->cluster.sim;
     uint64_t max = TURNS_MAX + (uint64_t)first->cluster.options.absence.idle_ms * IDLE_TURNS_PER_MS;
-    if (sim_counts(sim)->turns <= max) return;
+    if (++r->turn_count <= max) return;
 
-    sim_violation(sim, "[busy] the run takes more than %llu turns; the last one is of %s",
-                  (unsigned long long)max, sim_node_name(node));
+    sim_violation(r->cluster.sim,
+                  "[busy] a cluster takes more than %llu turns; the last one is of %s",
+                  (unsigned long long)max, sim_node_host(node));
 }
 
 static void after_turn(void *arg, struct sim_node *node, uint32_t actor)
 {
     struct run *r = run_of(arg, node);
-    check_busy(arg, node);
+    check_busy(arg, r, node);
     true_time_after_turn(&r->cluster, node, actor);
     oracles_after_turn(&r->oracles, node, actor);
     schema_run_after_turn(r, node, actor);

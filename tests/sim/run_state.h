@@ -17,7 +17,7 @@ struct player;
 struct schema_run;
 
 struct run {
-    struct run *peer; /* The other cluster of a run with a mirror; or NULL. */
+    struct run *peer;          /* The other cluster of a run with a mirror; or NULL. */
     struct mirror_run *mirror; /* Only in the first cluster of such a run. */
     struct run *beside;        /* The next cluster of run_open_beside(); or NULL. */
     struct cluster cluster;
@@ -52,6 +52,7 @@ struct run {
     struct store_faults store_faults;
     struct group_history groups;
     struct rings rings;
+    uint64_t turn_count; /* Of its nodes. The first cluster also counts those of all clients. */
     /* Of the liveness phase. */
     struct full_disk full_disk;
     bool is_settled;
