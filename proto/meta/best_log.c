@@ -218,6 +218,10 @@ static int64_t inherited_trim(const struct meta_partition *p, const struct candi
         int64_t trim = trim_of_epoch(p, &log.histories, log.epochs[i].epoch, end_of_epoch(&log, i));
         if (trim > own) own = trim;
     }
+    /* A mirror copies other records to the offsets above a rewind. So a trim that the rewind has
+     * given up must end with the log. A new disk counts as a log of the first history. */
+    const struct histories all = meta_histories(p);
+    own = lower(own, higher(chosen->end, history_compare(&all, &log.histories).comparable_end));
     return chosen->end <= own && own < p->trim ? p->trim : own;
 }
 

@@ -6,6 +6,7 @@
  *       lacked only because of a hole: the user has named the same records of the same epoch.
  *   (3) A fork inherits the trim, unless its decision sets the one that applies to the log that it
  *       continues. The partition remembers the last trim that it has given up in that way.
+ *       Above the cut of a rewind, an election takes it back only up to the end of the elected log.
  *   (4) A trim also raises the start of the partition's objects (meta_tier.h).
  *
  * Two histories have the same records below their common end, but that is only a lower bound. So an

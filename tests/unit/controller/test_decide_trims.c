@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "controller/decide/mirrors/forks.h"
 #include "controller/decide/quorum_recovery.h"
 #include "proto/meta/meta_history.h"
 #include "proto/meta/trim.h"
@@ -183,6 +184,34 @@ Test(decide_trims, a_log_with_nothing_left_continues_at_the_trim_of_another_hist
     elect(1, &old);
     cr_expect_eq(state()->trim, 800);
     cr_expect_eq(trim_of(state(), &first.histories), 500);
+}
+
+/* A mirror copies the source's records to the offsets that its rewind has taken from the trim. */
+static void expect_trim_after_rewind(int64_t cut, int64_t elected_end, int64_t expected)
+{
+    const struct log first = current_log(1000), old = current_log(elected_end);
+    trim(300);
+    mirror_fork_rewind(meta_topic_by_id(&f->image, topic_id()), 0, cut, &f->d);
+    fixture_commit(f);
+    cr_assert_eq(state()->trim, cut);
+    elect(2, &old);
+    cr_expect_eq(state()->trim, expected);
+    cr_expect_eq(trim_of(state(), &first.histories), 300);
+}
+
+Test(decide_trims, a_new_disk_does_not_bring_back_the_trim_that_a_rewind_has_given_up)
+{
+    expect_trim_after_rewind(0, 0, 0);
+}
+
+Test(decide_trims, a_log_below_the_cut_does_not_bring_back_the_trim_that_a_rewind_has_given_up)
+{
+    expect_trim_after_rewind(100, 80, 100);
+}
+
+Test(decide_trims, a_log_above_the_cut_brings_back_the_trim_of_only_its_own_records)
+{
+    expect_trim_after_rewind(100, 200, 200);
 }
 
 Test(decide_trims, a_recovery_of_the_quorum_keeps_it)
