@@ -6,6 +6,7 @@
 
 #include "common/base/check.h"
 #include "common/base/grow.h"
+#include "common/base/min_max.h"
 #include "proto/meta/meta.h"
 #include "proto/meta/meta_history.h"
 #include "proto/meta/meta_holes.h"
@@ -260,6 +261,14 @@ static bool elects_copy(const struct meta_topic *topic, const struct meta_partit
     return parent->id == old->history.id && parent->first_epoch == old->history.first_epoch;
 }
 
+/* Returns the offset below which a fork keeps the log of `before`. The fork offset alone holds only
+ * for the fork's parent, whose trim may be above the cut of a rewind that it has missed. */
+static int64_t kept_end(const struct histories *before, const struct meta_partition *next)
+{
+    const struct histories after = meta_histories(next);
+    return lower(next->history.fork_offset, history_compare(before, &after).common_end);
+}
+
 static void apply_partition(struct meta_image *image, uint64_t index, const struct meta_record *r)
 {
     struct meta_topic *topic = meta_topic_by_id(image, r->partition.topic_id);
@@ -267,7 +276,7 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
     CHECK(number <= topic->partition_count);
 
     struct meta_partition next = meta_partition_of(r, index);
-    bool lowers_link = false;
+    int64_t link_end_max = INT64_MAX;
     next.restored_epoch = r->partition.restored_epoch;
     next.promoted_epoch = r->partition.promoted_epoch;
     if (number == topic->partition_count) {
@@ -297,7 +306,7 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
         derive_isr_exits(old, &next, r->partition.is_below_min_isr);
         bool is_fork =
             r->partition.history_count > 0 || next.history.first_epoch != old->history.first_epoch;
-        lowers_link = is_fork && !elects_copy(topic, old, &next);
+        if (is_fork && !elects_copy(topic, old, &next)) link_end_max = kept_end(&before, &next);
         bool is_older = may_elect_older_log(image, old, next.leader);
         if (is_older && next.tier != NULL && next.tier->check_epoch == 0)
             next.tier->check_epoch = next.leader_epoch;
@@ -306,7 +315,7 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
     apply_losses(&next, r);
     topic->partitions[number] = next;
     count_partition(image, topic, &topic->partitions[number], 1);
-    if (topic->mirror != NULL) meta_mirror_on_partition(topic, number, lowers_link);
+    if (topic->mirror != NULL) meta_mirror_on_partition(topic, number, link_end_max);
 }
 
 static void apply_holes(struct meta_image *image, const struct meta_record *r)

@@ -77,7 +77,7 @@ const char *meta_security_fault(const struct meta_image *image);
 void meta_mirror_apply(struct meta_image *image, uint64_t index, const struct meta_record *record);
 void meta_mirrors_close(struct meta_image *image);
 /* The partition has changed. */
-void meta_mirror_on_partition(struct meta_topic *topic, uint32_t number, bool lowers_link);
+void meta_mirror_on_partition(struct meta_topic *topic, uint32_t number, int64_t link_end_max);
 
 /* Returns the index of the key, or that of the first greater one. */
 uint32_t meta_mirror_setting_index(const struct meta_mirror *mirror, struct slice key,

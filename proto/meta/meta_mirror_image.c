@@ -211,7 +211,7 @@ static void apply_rewind(struct meta_image *image, const struct meta_record *r)
         m->logs[r->mirror_rewind.partition] = r->mirror_rewind.log;
 }
 
-void meta_mirror_on_partition(struct meta_topic *topic, uint32_t number, bool lowers_link)
+void meta_mirror_on_partition(struct meta_topic *topic, uint32_t number, int64_t link_end_max)
 {
     if (number >= topic->mirror->cut_count) return;
 
@@ -219,8 +219,8 @@ void meta_mirror_on_partition(struct meta_topic *topic, uint32_t number, bool lo
     struct meta_mirror_log *log = &topic->mirror->logs[number];
     log->outdated = id_set_without(&log->outdated, &p->isr);
     /* Above a fork, the log may get records that the source's history does not have. */
-    if (lowers_link && p->history.fork_offset < log->copied.end && !CANARY(mirror_keeps_link))
-        log->copied.end = p->history.fork_offset;
+    if (link_end_max < log->copied.end && !CANARY(mirror_keeps_link))
+        log->copied.end = link_end_max;
 }
 
 void meta_mirror_apply(struct meta_image *image, uint64_t index, const struct meta_record *r)

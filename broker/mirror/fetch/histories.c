@@ -39,13 +39,9 @@ int64_t histories_agreed_end(const struct mirror_fetch *f)
 {
     const struct partition *p = f->partition;
     const struct meta_topic *topic = meta_topic_by_id(p->host->image, p->key.topic_id);
-    uint64_t id = histories_source_id(f);
-    if (id == 0 || topic == NULL) return -1;
+    if (histories_source_id(f) == 0 || topic == NULL) return -1;
 
     struct history_side own = meta_history_side(p->host->image, topic, p->key.partition);
-    /* A log may be empty above its link, as after a cut below the start of the objects. */
-    bool is_empty = partition_log_start(p) >= journal_assigned(p->journal);
-    if (is_empty && own.copied.id == id && !fetch_is_rewinding(f)) return INT64_MAX;
     return history_agreed_end(&own, &f->history.side);
 }
 

@@ -1,0 +1,206 @@
+/* Empty logs that end above the cut of a rewind, and the election of one that has missed it. */
+#include <criterion/criterion.h>
+#include <stdlib.h>
+
+#include "broker/partition/steps/tier.h"
+#include "broker/partition/storage/executor.h"
+#include "broker/partition/write/produce.h"
+#include "proto/kafka/kafka_errors.h"
+#include "tests/sim/command/command.h"
+#include "tests/sim/scenarios/uploads/upload_rig.h"
+
+#define CUT 5
+#define OLD_END 10
+#define NEW_END 15
+
+static struct cluster_rig rig;
+static struct cluster source, *const own = &rig.cluster;
+
+#define WAIT(condition)                                               \
+    for (uint32_t waited_ms = 0; !(condition); waited_ms += 20) {     \
+        cr_assert_lt(waited_ms, 100000, "timed out: %s", #condition); \
+        cluster_rig_run_ms(&rig, 20);                                 \
+    }
+
+static void run(struct cluster *c, const char *line)
+{
+    struct command_result r = command_run(c, "%s", line);
+    cr_assert_eq(r.status, 0, "%s: %d\n%s%s", line, r.status, r.out, r.err);
+}
+
+static const struct meta_image *image(const struct cluster *c)
+{
+    return controller_image(cluster_active(c));
+}
+
+static const struct meta_topic *topic(const struct cluster *c)
+{
+    return meta_topic_by_name(image(c), slice_of_text("data"));
+}
+
+static struct partition *replica(const struct cluster *c, int32_t id)
+{
+    return (struct partition *)(uintptr_t)cluster_replica(&c->brokers[id - 1], topic(c)->id, 0);
+}
+
+static bool has_log(int32_t id, int64_t start, int64_t end)
+{
+    const struct partition *p = replica(own, id);
+    return p != NULL && partition_log_start(p) == start && p->replica.high_watermark == end;
+}
+
+static void kill_broker(int32_t id)
+{
+    sim_node_kill(own->brokers[id - 1].node);
+    WAIT(meta_broker_find(image(own), id)->fenced);
+}
+
+static void start_broker(int32_t id)
+{
+    cluster_start(&own->brokers[id - 1]);
+    WAIT(!meta_broker_find(image(own), id)->fenced);
+    cluster_rig_run_ms(&rig, 1000);
+}
+
+static void write_at_source(void)
+{
+    struct partition *p = replica(&source, 1);
+    struct record_spec record = {.timestamp_ms = env_wall_ms(p->host->env)};
+    struct batch_spec spec = batch_spec_of(&record, 1);
+    struct writer bytes = writer_with(1000);
+    kafka_batch_build(&spec, &bytes);
+    struct buf *batch = buf_of(writer_slice(&bytes));
+    int64_t end;
+    cr_assert_eq(partition_append_internal(p, batch, &end), KAFKA_NONE);
+    buf_unref(batch);
+    writer_close(&bytes);
+}
+
+/* After a failover, both clusters have their own records from CUT on. */
+static void open_diverged(void)
+{
+    struct cluster_options o = upload_rig_options(2), other = cluster_rig_options(1, 1);
+    o.world.verbose = getenv("VERBOSE") != NULL;
+    upload_rig_open(&rig, &o, 1);
+    upload_rig_fill(&rig, 0, CUT);
+    (void)snprintf(other.prefix, sizeof other.prefix, "b.");
+    cluster_open_in(&source, &other, own->sim);
+    cluster_start_all(&source);
+    run(&source, "health --wait 30");
+    run(&source, "mirror create m --from broker-1:9092 --set mirror.replication.factor=1 --wait");
+    run(&source, "mirror promote m");
+    upload_rig_fill(&rig, 0, OLD_END - CUT);
+    for (int i = CUT; i < NEW_END; i++) write_at_source();
+}
+
+static void close_all(void)
+{
+    cluster_rig_close(&rig);
+    cluster_close(&source);
+}
+
+TestSuite(rewind_commands, .init = open_diverged, .fini = close_all);
+
+/* A log that begins again at the leader's start has no epoch that the source could refuse. */
+static void replace_disk(void)
+{
+    kill_broker(2);
+    sim_disk_wipe(own->brokers[1].node);
+    start_broker(2);
+    WAIT(topic(own)->partitions[0].isr.count == 2);
+}
+
+static void reverse(void)
+{
+    run(own, "mirror create back --from b.broker-1:9092 --set mirror.replication.factor=2 "
+             "--reverse --yes --accept-missing");
+    WAIT(replica(own, 1) != NULL && replica(own, 1)->replica.high_watermark == NEW_END);
+}
+
+static void miss_rewind(void)
+{
+    cluster_rig_run_ms(&rig, 10000);
+    cr_assert(has_log(2, OLD_END, OLD_END));
+    kill_broker(2);
+    reverse();
+    cr_assert_leq(partition_log_start(replica(own, 1)), CUT);
+}
+
+static void elect_broker_2(void)
+{
+    kill_broker(1);
+    start_broker(2);
+    run(own, "partitions recover data-0 --yes");
+    cluster_rig_run_ms(&rig, 20000);
+}
+
+static void expect_stop_and_rewind(void)
+{
+    miss_rewind();
+    elect_broker_2();
+    const struct partition *p = replica(own, 2);
+    cr_assert_eq(topic(own)->mirror->stop, MIRROR_STOP_TRUNCATED,
+                 "it has the offsets %ld to %ld, and its link ends at %ld",
+                 (long)partition_log_start(p), (long)p->replica.high_watermark,
+                 (long)p->mirror.copied.end);
+    run(own, "mirror resume back data --rewind --yes");
+    WAIT(replica(own, 2) != NULL && replica(own, 2)->replica.high_watermark == NEW_END);
+    cr_expect_leq(partition_log_start(replica(own, 2)), CUT);
+}
+
+Test(rewind_commands, a_log_that_is_trimmed_up_to_its_end_does_not_skip_the_records_of_the_source)
+{
+    run(own, "topics trim data-0 --before-offset 10");
+    expect_stop_and_rewind();
+}
+
+Test(rewind_commands, nor_does_one_without_an_epoch)
+{
+    run(own, "topics trim data-0 --before-offset 10");
+    replace_disk();
+    expect_stop_and_rewind();
+}
+
+Test(rewind_commands, nor_does_one_that_retention_has_emptied)
+{
+    executor_raise_start(replica(own, 1), OLD_END, PROOF_REQUESTED);
+    replace_disk();
+    expect_stop_and_rewind();
+}
+
+Test(rewind_commands, it_continues_if_those_records_are_trimmed_too)
+{
+    run(own, "topics trim data-0 --before-offset 10");
+    replace_disk();
+    miss_rewind();
+    run(&source, "topics trim data-0 --before-offset 12");
+    cluster_rig_run_ms(&rig, 10000);
+    run(own, "topics trim data-0 --before-offset 12");
+    elect_broker_2();
+    cr_expect(topic(own)->mirror->state == MIRROR_COPYING && has_log(2, 12, NEW_END));
+}
+
+/* The link reaches that start, which cannot decrease. */
+static void expect_copy_from_start_of_objects(const char *settings)
+{
+    upload_rig_set(&rig, settings);
+    cluster_rig_run_ms(&rig, 10000);
+    run(own, "topics trim data-0 --before-offset 10");
+    cluster_rig_run_ms(&rig, 10000);
+    const struct meta_tier *t = topic(own)->partitions[0].tier;
+    cr_assert(t != NULL && t->start == OLD_END);
+    reverse();
+    cr_expect(topic(own)->mirror->state == MIRROR_COPYING && has_log(1, OLD_END, NEW_END));
+}
+
+Test(rewind_commands, an_empty_log_continues_after_a_cut_below_the_start_of_the_objects)
+{
+    expect_copy_from_start_of_objects("remote.upload.interval.ms=200 remote.storage.enable=true");
+}
+
+Test(rewind_commands, so_it_does_below_the_start_of_a_copy)
+{
+    run(&source, "configs set topic data cleanup.policy=compact,delete");
+    expect_copy_from_start_of_objects(
+        "remote.upload.interval.ms=200 cleanup.policy=compact,delete");
+}
