@@ -33,8 +33,8 @@ struct find_work {
     struct find_item *items;
     uint32_t item_count;
     struct journal_found found;
-    int64_t missing_base; /* The segment whose file is missing, after -ERR_ABSENT. */
-    bool has_match;       /* The last search has read a valid batch whose header fits. */
+    int64_t missing_base;         /* The segment whose file is missing, after -ERR_ABSENT. */
+    bool has_match;               /* The last search has read a valid batch whose header fits. */
     struct journal_range corrupt; /* A batch with a wrong checksum; size 0: none. No file. */
     int64_t corrupt_base;         /* Its segment. */
 };
@@ -296,12 +296,12 @@ static bool describe(const struct find_work *x, const struct segment *s, struct 
 {
     if (s->c.max_timestamp < x->timestamp_ms) return false;
     struct time_entry time;
-    struct offset_entry entry;
     item->is_indexed = s->is_indexed;
-    if (s->is_indexed && index_time_floor(&s->c.times, x->timestamp_ms, &time) &&
-        index_offset_floor(&s->c.offsets, time.offset, &entry)) {
-        item->from = entry.at;
-    }
+    if (!s->is_indexed || !index_time_floor(&s->c.times, x->timestamp_ms, &time)) return true;
+
+    /* The indexes also cover batches that are not written yet. Those are past the limit. */
+    int64_t offset = s->c.base + time.offset;
+    item->from = contents_position(&s->c, offset < x->limit ? offset : x->limit - 1);
     return true;
 }
 

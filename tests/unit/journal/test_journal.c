@@ -503,6 +503,27 @@ Test(journal, a_record_is_found_by_its_time_within_a_compressed_batch)
     }
 }
 
+/* The indexes in memory have entries for batches that are not in the file yet. */
+Test(journal, a_lookup_by_time_ignores_batches_that_wait_for_their_write)
+{
+    static const int64_t expected[][2] = {{1000, 0},  {1003, 3},  {1004, -1}, {1006, -1},
+                                          {1011, -1}, {1012, -1}, {-3, 3}};
+    rig_open(r);
+    for (int64_t i = 0; i < 12; i++) {
+        rig_append(r, (struct rig_batch){
+                          .offset = i, .count = 1, .timestamp_ms = 1000 + i, .value_bytes = 5000});
+        if (i != 3) continue;
+        journal_flush(r->j);
+        rig_run_all(r);
+    }
+    for (size_t i = 0; i < sizeof expected / sizeof expected[0]; i++) {
+        cr_assert_eq(journal_written(r->j), 4);
+        struct journal_found found = find_time(expected[i][0]);
+        cr_expect_eq(found.rc, 0);
+        cr_expect_eq(found.offset, expected[i][1], "%lld", (long long)expected[i][0]);
+    }
+}
+
 /* A header's timestamp is not trusted if its record is deleted. */
 Test(journal, the_max_timestamp_is_found_after_its_batch_loses_its_newest_record)
 {
