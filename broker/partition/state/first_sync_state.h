@@ -10,7 +10,7 @@
 struct partition_first_sync {
     bool is_due;          /* Also set by a reset of the log. */
     struct id_set adding; /* The replicas that a reassignment was adding at the last assignment. */
-    int64_t added_at;     /* The high watermark when it began; 0: unknown. */
+    int64_t added_at;     /* The high watermark when the first of them was added; 0: unknown. */
 };
 
 #endif

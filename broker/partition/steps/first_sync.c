@@ -33,8 +33,11 @@ void first_sync_on_assign(struct partition *p, const struct meta_partition *stat
     } else if (is_empty || id_set_has(&state->adding, self)) {
         p->first_sync.is_due = true;
     }
+    /* A replica that an earlier reassignment has added may have synced since that one began. */
+    bool continues =
+        id_set_without(&state->adding, &p->first_sync.adding).count < state->adding.count;
     p->first_sync.adding = state->adding;
-    if (!id_set_within(&state->adding, &p->replica.replicas))
+    if (!continues && !id_set_within(&state->adding, &p->replica.replicas))
         p->first_sync.added_at = p->replica.replicas.count > 0 ? p->replica.high_watermark : 0;
     /* The replica that has left may be the only one that had synced the latest records. */
     bool has_one_left = !id_set_within(&p->replica.replicas, &state->replicas);

@@ -29,10 +29,12 @@ static bool is_replaced_or_surplus(const struct partition *p, const struct meta_
     return id_set_without(adding, &state->isr).count < adding->count;
 }
 
-/* The sync of an added replica need not cover the records that were written during the move. */
-static bool has_synced_in_move(const struct partition *p)
+/* The sync of an added replica need not cover the records that were written during the move. Here
+ * they may be durable although the journal does not know it: by a running sync, by one of the whole
+ * file system, or by the kernel's write-back. */
+static bool was_written_in_move(const struct partition *p)
 {
-    return !p->config.flush_each && journal_durable(p->journal) > p->first_sync.added_at;
+    return journal_assigned(p->journal) > p->first_sync.added_at;
 }
 
 /* Returns whether the log waits as a leaving one (maintenance/surplus_replicas.h). */
@@ -40,7 +42,7 @@ static bool must_wait(const struct partition *p, const struct meta_partition *st
 {
     if (state->leader == META_NOBODY || removal_relies_on_bucket(p->host, state)) return true;
     if (CANARY(join_unsynced)) return false;
-    if (!is_replaced_or_surplus(p, state) || has_synced_in_move(p)) return true;
+    if (!is_replaced_or_surplus(p, state) || was_written_in_move(p)) return true;
     /* Only a replica that was in sync a moment ago knows that the others are alive. */
     return !id_set_has(&p->replica.isr, p->host->options->id) || p->deletion.is_late;
 }

@@ -104,9 +104,9 @@ static void move(struct cluster_rig *r, struct i32_array ids)
     settle(r);
 }
 
-static void open_filled(struct cluster_rig *r, struct i32_array ids)
+static void open_brokers(struct cluster_rig *r, uint32_t broker_count, struct i32_array ids)
 {
-    struct cluster_options o = cluster_rig_options(3, 2);
+    struct cluster_options o = cluster_rig_options(broker_count, 2);
     struct node_options *node = &o.broker.node;
     (void)snprintf(node->seeds[node->seed_count++], sizeof node->seeds[0], "log.retention.ms=-1");
     (void)snprintf(node->seeds[node->seed_count++], sizeof node->seeds[0], "balancer.paused=true");
@@ -124,6 +124,11 @@ static void open_filled(struct cluster_rig *r, struct i32_array ids)
     cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
     r->value = slice_of(value, sizeof value);
     for (int32_t i = 0; i < PARTITIONS * RECORDS; i++) cluster_rig_write(r, i % PARTITIONS);
+}
+
+static void open_filled(struct cluster_rig *r, struct i32_array ids)
+{
+    open_brokers(r, 3, ids);
 }
 
 /* Returns how many logs of RECORDS records the disk has space for. */
@@ -221,7 +226,7 @@ Test(cluster_removal, a_replica_is_held_while_the_remaining_one_may_not_have_syn
 }
 
 /* What makes broker 1 sync the last record, and when its log begins to wait. */
-enum last_sync { BEFORE_REMOVAL, BEFORE_RESTART, BY_CLOSING };
+enum last_sync { BEFORE_REMOVAL, BEFORE_RESTART, BY_CLOSING, WITH_FILE_SYSTEM };
 
 /* Broker 1 is replaced, and only it syncs the last record. The others then lose power. */
 static void expect_held(enum last_sync sync)
@@ -235,10 +240,12 @@ static void expect_held(enum last_sync sync)
     cluster_rig_run_ms(&r, 1500); /* Broker 2 has synced, and the leader proposes it. */
     cluster_rig_write(&r, 0);
     r.leader = 0;
-    if (sync != BY_CLOSING) journal_sync(cluster_rig_partition(&r, 0)->journal);
+    bool is_own = sync == BEFORE_REMOVAL || sync == BEFORE_RESTART;
+    if (is_own) journal_sync(cluster_rig_partition(&r, 0)->journal);
     cluster_rig_run_ms(&r, 50);
-    cr_assert_eq(journal_durable(cluster_rig_partition(&r, 0)->journal) > RECORDS,
-                 sync != BY_CLOSING);
+    struct fs *fs = sim_node_fs(broker(&r, 1)->node);
+    if (sync == WITH_FILE_SYSTEM) cr_assert_eq(fs->ops->sync_all(fs, CLUSTER_LOG_DIR), 0);
+    cr_assert_eq(journal_durable(cluster_rig_partition(&r, 0)->journal) > RECORDS, is_own);
     if (sync == BEFORE_RESTART) sim_node_kill(broker(&r, 1)->node);
     /* The removal then looks late, so the log is closed and waits for the leader's answer. */
     if (sync == BY_CLOSING) sim_node_wall_jump(broker(&r, 1)->node, 3000);
@@ -265,9 +272,39 @@ Test(cluster_removal, a_replica_is_held_if_closing_it_has_synced_more)
     expect_held(BY_CLOSING);
 }
 
+Test(cluster_removal, a_replica_is_held_if_a_sync_of_the_file_system_has_covered_more)
+{
+    expect_held(WITH_FILE_SYSTEM);
+}
+
 Test(cluster_removal, a_replica_is_held_if_a_start_finds_it)
 {
     expect_held(BEFORE_RESTART);
+}
+
+Test(cluster_removal, a_replica_is_held_if_it_was_written_to_before_its_move_was_extended)
+{
+    struct cluster_rig r;
+    open_brokers(&r, 4, IDS(1));
+    for (int32_t id = 3; id <= 4; id++)
+        sim_block_both(broker(&r, 1)->node, broker(&r, id)->node, true);
+    send_move(&r, IDS(2, 3));
+    cluster_rig_run_ms(&r, 1500);
+    cr_assert(id_set_has(&state(&r, 0)->isr, 2));
+    cluster_rig_write(&r, 0);
+    journal_sync(cluster_rig_partition(&r, 0)->journal);
+    cluster_rig_run_ms(&r, 50);
+    send_move(&r, IDS(2, 3, 4));
+    cluster_rig_run_ms(&r, 50);
+
+    sim_disk_stall(broker(&r, 2)->node, 900000);
+    move(&r, IDS(2));
+    cluster_rig_run_ms(&r, 300);
+    lose_unsynced(&r, 2);
+    cluster_rig_run_ms(&r, 10000);
+    start(&r, 2);
+    cr_expect_eq(copy_count(&r, 1), 1);
+    cluster_rig_close(&r);
 }
 
 Test(cluster_removal, a_replica_joins_a_busy_partition)
