@@ -67,11 +67,21 @@ bool loss_needs_directory(const struct partition *p)
     return is_counted_on(p) && state_of(p)->partition_epoch > 0 && had_directory(p);
 }
 
+/* Returns the offset from which a mirror's rewind removes the records; negative: none. */
+static int64_t rewind_cut(const struct partition *p)
+{
+    if (state_of(p) == NULL) return -1;
+    return meta_mirror_rewind_offset(meta_topic_by_id(p->host->image, p->key.topic_id),
+                                     p->key.partition);
+}
+
 bool loss_needs_segment(const struct partition *p)
 {
     const struct partition_checkpoint *stored = &p->checkpoint.stored;
-    return stored->watermark <= stored->log_start && p->host->log_dirs->dirs[p->dir].is_complete &&
-           is_from_earlier_run(p);
+    /* The reset of a rewind leaves an empty segment. */
+    bool may_be_reset = rewind_cut(p) >= 0 && state_of(p)->replicas.count > 1;
+    bool may_be_empty = stored->watermark <= stored->log_start || may_be_reset;
+    return may_be_empty && p->host->log_dirs->dirs[p->dir].is_complete && is_from_earlier_run(p);
 }
 
 static bool is_awaited(const struct partition *p)
@@ -92,17 +102,20 @@ void loss_on_prepared(struct partition *p, const struct prepare_job *prepare)
     if (prepare->created) (void)count_add(&p->host->log_dirs->created, 1);
 }
 
-/* A mirror's rewind cuts the log before it updates the checkpoint. The source has what follows the
- * remaining records. But if diverged records may have replaced some of those in a compaction, the
- * rewind must still find a tail to cut, or it would not copy the log again. */
+/* A mirror's rewind cuts or resets the log before it updates the checkpoint. */
 static bool may_be_rewound(const struct partition *p, int64_t end)
 {
-    const struct meta_topic *topic = meta_topic_by_id(p->host->image, p->key.topic_id);
-    int64_t cut = meta_mirror_rewind_offset(topic, p->key.partition);
+    int64_t cut = rewind_cut(p);
     if (cut < 0) return false;
+    if (end > cut) return true;
 
-    bool may_be_compacted = p->config.is_compacted || p->checkpoint.stored.cleaned > cut;
-    return !may_be_compacted || end > cut || end == journal_start(p->journal);
+    /* The only replica would stay offline, and the source has what follows its records. */
+    bool is_alone = state_of(p)->replicas.count == 1;
+    if (end == journal_start(p->journal)) return is_alone || p->loss.stage != LOSS_SUSPECTED;
+    /* Diverged records may have replaced some of the remaining ones in a compaction. The rewind
+     * must then still find a tail to cut, or it would not copy the log again. */
+    if (p->config.is_compacted || p->checkpoint.stored.cleaned > cut) return false;
+    return is_alone || end == cut;
 }
 
 static struct closed_log end_of(const struct journal *j)
@@ -140,9 +153,7 @@ bool loss_check_log(struct partition *p, char why[DIR_WHY_SIZE])
 {
     const struct meta_partition *state = state_of(p);
     int64_t end = journal_assigned(p->journal);
-    bool is_short = state != NULL && end < p->loss.expected_end;
-    /* Without another replica, it would stay offline. */
-    if (is_short && state->replicas.count == 1 && may_be_rewound(p, end)) is_short = false;
+    bool is_short = state != NULL && end < p->loss.expected_end && !may_be_rewound(p, end);
     /* It reports that it had more records, so that an election waits for all replicas. */
     bool had_more = p->loss.stage == LOSS_SUSPECTED && is_awaited(p);
     p->loss.stage = is_short || is_replaced(p, state) || had_more ? LOSS_DETECTED : LOSS_NONE;
