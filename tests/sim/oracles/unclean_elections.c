@@ -65,7 +65,8 @@ bool log_continues(const struct partition *longer, const struct partition *short
     int64_t end = journal_written(shorter->journal);
     int32_t epoch = partition_last_epoch(shorter);
     if (journal_written(longer->journal) <= end || partition_last_epoch(longer) < 0) return false;
-    if (epoch < 0 || epoch == partition_last_epoch(longer)) return true;
+    if (epoch < 0) return longer->replica.high_watermark >= end;
+    if (epoch == partition_last_epoch(longer)) return true;
     if (epochs_of(journal_epochs(longer->journal), end - 1) != epoch) return false;
 
     struct log_epoch reported[LOG_EPOCHS_MAX];

@@ -39,7 +39,8 @@ struct partition;
 
 /* Returns whether a log has the last record of another one, and later records. That record must be
  * in one of the epochs that the log reports: otherwise the controller cannot tell the later records
- * from a stale tail (best_log.h). */
+ * from a stale tail (best_log.h). If that record has expired and left no epoch, it must be below
+ * the longer log's high watermark. */
 bool log_continues(const struct partition *longer, const struct partition *shorter);
 
 /* After each turn of a controller. */
