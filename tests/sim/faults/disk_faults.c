@@ -12,6 +12,7 @@
 
 #define CHECK_INTERVAL_MS 250
 #define FULL_SLACK_BYTES 20000
+#define RESTART_US 20000
 #define UNLIMITED_BYTES (1ull << 40)
 
 static bool is_filling(enum fault_kind kind)
@@ -188,9 +189,41 @@ static bool is_alone(const struct meta_image *image, const struct cluster_corrup
     return last->count == 1 && id_set_has(last, id);
 }
 
+static bool is_offline_as_corrupt(const struct cluster_node *node,
+                                  const struct cluster_corruption *corruption)
+{
+    for (uint32_t i = 0; i < node->cluster->options.shard_count; i++) {
+        const struct shard *s = node->broker.shards[i];
+        const struct partition *p =
+            s == NULL ? NULL : shard_partition(s, corruption->topic_id, corruption->number);
+        if (p != NULL && p->state == PARTITION_FAILED && p->failure == FAILURE_CORRUPT) return true;
+    }
+    return false;
+}
+
+/* A start that has read the flipped bit leaves the replica offline until another one leads, and the
+ * election may wait for this one. That read may complete after the bit is reverted. */
+static void restart_reverted(struct nemesis *n)
+{
+    for (uint32_t i = 0; i < n->reverted_count;) {
+        const struct cluster_corruption *corruption = &n->reverted[i];
+        struct cluster_node *node = &n->cluster->brokers[corruption->broker];
+        bool is_due = node->busy == 0 && sim_node_state(node->node) == SIM_RUNNING &&
+                      is_offline_as_corrupt(node, corruption) &&
+                      is_alone(&n->oracles->committed_image, corruption);
+        if (!is_due && cluster_replica(node, corruption->topic_id, corruption->number) == NULL) {
+            i++;
+            continue;
+        }
+        n->reverted[i] = n->reverted[--n->reverted_count];
+        if (is_due) nemesis_inject(n, FAULT_kill_broker, node, NULL, RESTART_US);
+    }
+}
+
 void disk_faults_revert(struct nemesis *n)
 {
     struct cluster *c = n->cluster;
+    restart_reverted(n);
     if (c->corruption_count == 0 || n->revert_index == n->oracles->committed_image.index) return;
     n->revert_index = n->oracles->committed_image.index;
     disk_faults_prune(n); /* A corruption that no longer exists is not reverted. */
@@ -200,6 +233,9 @@ void disk_faults_revert(struct nemesis *n)
         if (!is_alone(&n->oracles->committed_image, corruption)) continue;
         (void)!sim_disk_flip(c->brokers[corruption->broker].node, corruption->path, corruption->at,
                              bit);
+        n->reverted =
+            grown32(n->reverted, n->reverted_count, &n->reverted_capacity, sizeof *corruption);
+        n->reverted[n->reverted_count++] = *corruption;
     }
     disk_faults_prune(n);
 }

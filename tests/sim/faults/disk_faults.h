@@ -29,7 +29,8 @@ bool disk_fault_holds(enum fault_kind kind);
 
 /* Drops the corruptions that no longer exist. */
 void disk_faults_prune(struct nemesis *n);
-/* After each turn: reverts a corruption once no other replica is in sync. */
+/* After each turn: reverts a corruption once no other replica is in sync. If it has made the
+ * replica offline, the broker is restarted once, as after a repair. */
 void disk_faults_revert(struct nemesis *n);
 
 #endif

@@ -821,6 +821,7 @@ void nemesis_close(struct nemesis *n)
 {
     for (uint32_t i = 0; i < n->count; i++) free(n->faults[i]);
     free(n->faults);
+    free(n->reverted);
     *n = (struct nemesis){0};
 }
 

@@ -16,12 +16,12 @@ struct fault {
     struct cluster_node *b; /* Or NULL. */
     struct prng prng;       /* Of its details. */
     uint64_t from_us;
-    uint64_t to_us;   /* When it is over; UINT64_MAX: not yet. */
-    int64_t jump_ms;  /* Of the wall clock. */
-    const char *dir;  /* That is unmounted. */
+    uint64_t to_us;     /* When it is over; UINT64_MAX: not yet. */
+    int64_t jump_ms;    /* Of the wall clock. */
+    const char *dir;    /* That is unmounted. */
     uint64_t waited_us; /* For how long a move has waited for its full target. */
-    bool is_harmless; /* A controlled shutdown that completed; it loses nothing. */
-    bool has_blocked; /* A triggered fault has blocked its links. */
+    bool is_harmless;   /* A controlled shutdown that completed; it loses nothing. */
+    bool has_blocked;   /* A triggered fault has blocked its links. */
     bool is_over;
 };
 
@@ -44,6 +44,10 @@ struct nemesis {
     uint32_t count;
     uint32_t capacity;
     struct fault **faults;
+    /* Reverted corruptions whose replica has not been open since. */
+    struct cluster_corruption *reverted;
+    uint32_t reverted_count;
+    uint32_t reverted_capacity;
     uint64_t done[FAULT_KIND_COUNT];
 };
 
