@@ -15,9 +15,12 @@
  * such present logs, either is right. But one may be a copy from its broker's last run, which
  * nothing marks as old, and a stale tail usually has the earlier epoch.
  *
+ * A log that has missed a mirror's rewind is no candidate, if another has followed that rewind and
+ * reaches its cut. The source supplies the rest. That ends with a promotion.
+ *
  *   (1) If the replica that was in sync last lost nothing, the result has all committed records.
  *   (2) If it has lost its end, the result has at least its remaining committed records.
- *   (3) No log is known to continue the result.
+ *   (3) No candidate is known to continue the result.
  *
  * (1) and (2) fail if such a copy has a stale tail of the later epoch. No choice is always right
  * then (tests/search/partition/README.md).

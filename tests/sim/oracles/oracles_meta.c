@@ -160,7 +160,7 @@ static bool is_most_up_to_date(const struct oracles *o, const struct meta_partit
     const struct partition *elected = open_log(o, to->partition.leader, to);
     for (uint32_t i = 0; elected != NULL && i < from->last_known_elr.count; i++) {
         const struct partition *other = open_log(o, from->last_known_elr.ids[i], to);
-        if (other == NULL) continue;
+        if (other == NULL || log_is_given_up(other, elected)) continue;
         if (log_continues(other, elected)) return false;
         if (committed_until(o, other) > committed_until(o, elected)) return false;
     }

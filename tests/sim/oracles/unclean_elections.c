@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "broker/partition/steps/tier.h"
+#include "broker/partition/storage/recorded_history.h"
 #include "broker/state/state.h"
 #include "proto/config/topic_configs.h"
 #include "proto/meta/meta_history.h"
@@ -60,6 +61,21 @@ static const struct leaderless *find(const struct unclean_watch *w, struct uuid 
 
 /* ---- [unclean] ---- */
 
+bool log_is_given_up(const struct partition *log, const struct partition *rewound)
+{
+    const struct histories *own = recorded_history_of(log), *h = recorded_history_of(rewound);
+    for (uint32_t i = h != NULL && partition_is_mirrored(rewound) ? h->count : 0; i-- > 0;) {
+        const struct log_history *x = &h->list[i];
+        if (x->id == 0 || (x->cause != HISTORY_REWIND && x->cause != HISTORY_RECOPY)) continue;
+        if (journal_written(rewound->journal) < x->fork_offset) continue;
+        for (uint32_t j = 0; own != NULL && j < own->count; j++) {
+            if (own->list[j].id == x->id) return false;
+        }
+        return journal_written(log->journal) > x->fork_offset;
+    }
+    return false;
+}
+
 bool log_continues(const struct partition *longer, const struct partition *shorter)
 {
     int64_t end = journal_written(shorter->journal);
@@ -96,7 +112,7 @@ static void check_choice(const struct cluster *c, const struct meta_image *image
         int32_t epoch = partition_last_epoch(elected), other_epoch = partition_last_epoch(other);
         int64_t end = journal_written(elected->journal);
         int64_t other_end = journal_written(other->journal);
-        if (!log_continues(other, elected)) continue;
+        if (!log_continues(other, elected) || log_is_given_up(other, elected)) continue;
         sim_violation(c->sim,
                       "[unclean] %s-%d: broker %d is elected with epoch %d and log end offset "
                       "%lld, but broker %d has epoch %d and %lld",

@@ -43,6 +43,10 @@ struct partition;
  * the longer log's high watermark. */
 bool log_continues(const struct partition *longer, const struct partition *shorter);
 
+/* Returns whether a log has missed a mirror's rewind and ends above the cut, while `rewound` has
+ * followed that rewind and reaches the cut. */
+bool log_is_given_up(const struct partition *log, const struct partition *rewound);
+
 /* After each turn of a controller. */
 void unclean_elections_check(struct unclean_watch *w, const struct cluster_node *n);
 

@@ -240,3 +240,35 @@ Test(best_log, a_log_that_has_missed_a_rewind_brings_its_history_back)
     fork = best_log_fork(&p, &log, &log, 1);
     cr_expect(fork.parent.count == 2 && fork.offset == 2, "it has no record above the rewind");
 }
+
+Test(best_log, records_that_a_rewind_has_given_up_do_not_replace_a_log_that_has_followed_it)
+{
+    static const struct {
+        const char *claim, *missed, *followed;
+        int64_t cut;
+        enum history_cause last;
+        int32_t elected;
+    } cases[] = {
+        {"a new copy has just begun", "11111|", "", 0, HISTORY_RECOPY, 2},
+        {"it has the same epoch", "11111|", "11|", 0, HISTORY_RECOPY, 2},
+        {"it has the same end", "11111|", "11111|", 0, HISTORY_RECOPY, 2},
+        {"the log ends at the cut", "11122|", "111|", 3, HISTORY_ELECTION, 2},
+        {"the other is empty above the cut", "_____", "111|", 3, HISTORY_ELECTION, 2},
+        {"records below the cut are lost", "11111|", "11|", 3, HISTORY_RECOPY, 1},
+        {"nothing is copied after a promotion", "11111|", "11|", 0, HISTORY_PROMOTION, 1},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        const struct histories all = {
+            3,
+            {{.id = 1}, {2, cases[i].cut, 7, HISTORY_REWIND}, {3, cases[i].cut, 8, cases[i].last}}};
+        struct histories ancestors;
+        struct meta_partition p = leaderless(&all, 9, &ancestors);
+        p.isr_exits[p.isr_exit_count++] = (struct isr_exit){1, 6};
+        p.isr_exits[p.isr_exit_count++] = (struct isr_exit){2, 8};
+        struct candidate_log logs[] = {log_of(1, cases[i].missed), log_of(2, cases[i].followed)};
+        logs[0].histories = (struct histories){1, {all.list[0]}};
+        logs[1].histories = ancestors;
+        cr_expect_eq(best_log(&p, logs, 2)->broker, cases[i].elected, "%s", cases[i].claim);
+        cr_expect_eq(best_log(&p, logs, 1)->broker, 1);
+    }
+}
