@@ -68,7 +68,8 @@ struct journal_options {
     bool create_only; /* The directory must be new or empty; there is no recovery. */
     /* Same boot and same device (DESIGN 6.10): the log is complete; only its end is validated. */
     bool is_complete;
-    /* Other replicas have all records: the log is truncated at the first corrupt batch. */
+    /* Other replicas have all records: the log is truncated at the first corrupt batch. They may
+     * not have synced them, so the later batches go to the quarantine. */
     bool truncates_corrupt;
     /* The owner maintains the statement of the log, so recovery stores it (format/statement.h). */
     bool stores_statement;

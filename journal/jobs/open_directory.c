@@ -157,8 +157,8 @@ bool open_segment_has_data(const struct open_work *o, struct fs *fs, int64_t bas
     return size > 0;
 }
 
-/* Other replicas may have the records. If they do not, an unclean election follows, after which the
- * broker finds the entry in doubt. */
+/* Other replicas may have the records, but may not have synced them. If they lose them, an unclean
+ * election follows, after which the broker finds the entry in doubt. */
 static struct new_entry *entry_of(struct open_work *o, struct fs *fs)
 {
     struct epochs stored = {0};
@@ -182,9 +182,7 @@ int open_state_missing_end(struct open_work *o, struct fs *fs, int64_t offset)
 
 int open_drop_segment(struct open_work *o, struct fs *fs, int64_t base)
 {
-    int rc = 0;
-    if (!o->options.truncates_corrupt)
-        rc = quarantine_move(fs, entry_of(o, fs), files_segment(o->w.dir, base, ".log").text, base);
+    int rc = quarantine_move(fs, entry_of(o, fs), files_segment(o->w.dir, base, ".log").text, base);
     if (rc == 0 && o->entry.path.text[0] != '\0') rc = fs->ops->sync_dir(fs, o->entry.path.text);
     return rc < 0 ? rc : files_remove_segment(fs, o->w.dir, base);
 }
@@ -192,8 +190,6 @@ int open_drop_segment(struct open_work *o, struct fs *fs, int64_t base)
 int open_keep_tail(struct open_work *o, struct fs *fs, struct file *file, const struct contents *c,
                    uint64_t size)
 {
-    if (o->options.truncates_corrupt) return 0;
-
     int rc = quarantine_copy(fs, entry_of(o, fs), file, c->size, size, c->end_offset);
     if (rc == 0 && o->entry.path.text[0] != '\0') rc = fs->ops->sync_dir(fs, o->entry.path.text);
     /* Retention frees space only in a log that is open. */

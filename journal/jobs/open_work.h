@@ -91,11 +91,10 @@ MUST_USE int open_state_missing_end(struct open_work *o, struct fs *fs, int64_t 
 /* Removes `below_start`, or moves it to the quarantine as journal_options.kept says. */
 MUST_USE int open_remove_below_start(struct open_work *o, struct fs *fs);
 
-/* Takes a segment out of the log. It goes to the quarantine, unless the owner knows that other
- * replicas have its records. The caller syncs the directory. */
+/* Moves a segment of the log to the quarantine. The caller syncs the directory. */
 MUST_USE int open_drop_segment(struct open_work *o, struct fs *fs, int64_t base);
 
-/* Saves the bytes of `file` after the valid ones of `c`, durably, under the same condition. */
+/* Saves the bytes of `file` after the valid ones of `c` in the quarantine, durably. */
 MUST_USE int open_keep_tail(struct open_work *o, struct fs *fs, struct file *file,
                             const struct contents *c, uint64_t size);
 

@@ -447,6 +447,37 @@ Test(journal_recovery, valid_batches_after_a_corrupt_one_are_kept)
     cr_assert_eq(kept_size(0), size);
 }
 
+/* The other replicas may not have synced these records. */
+Test(journal_recovery, a_repair_keeps_all_that_follows_a_corrupt_batch)
+{
+    r->options.segment_bytes = 3000;
+    write_log(60);
+    rig_open(r);
+    int64_t second = end_of_segment(0);
+    rig_kill(r);
+    size_t size = 0;
+    uint8_t *bytes = rig_load(r, LOG0, &size);
+    bytes[BATCH_HEADER_SIZE + 1] ^= 1;
+    rig_store(r, LOG0, bytes, size);
+    free(bytes);
+
+    r->options.truncates_corrupt = true;
+    rig_open(r);
+    expect_end(0);
+    cr_expect_eq(kept_size(0), size);
+    cr_expect_gt(kept_size(second), 0);
+}
+
+Test(journal_recovery, a_repair_keeps_all_that_follows_a_missing_first_segment)
+{
+    int64_t second = write_log_without_first();
+    r->options.knows_start = true;
+    r->options.truncates_corrupt = true;
+    rig_open(r);
+    expect_end(0);
+    cr_expect_gt(kept_size(second), 0);
+}
+
 Test(journal_recovery, a_log_that_was_reset_misses_no_segment)
 {
     write_log(10);
