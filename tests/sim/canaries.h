@@ -313,7 +313,7 @@
     X(full_leads_on, DISK_FAULTS, \
       2, "a leader with a full disk does not request a leader change") \
     X(truncate_corruption, DISK_FAULTS, \
-      43, "recovery truncates at a corrupt batch and reports a complete log") \
+      57, "recovery truncates at a corrupt batch and reports a complete log") \
     X(hole_unstated, FLIPPED_BITS, \
       14, "a log that `log repair` has left with a hole counts as complete") \
     X(lead_unvoted, DEFAULT, \
