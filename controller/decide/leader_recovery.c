@@ -5,6 +5,7 @@
 
 #include "common/base/check.h"
 #include "controller/decide/leader_election.h"
+#include "controller/decide/mirrors/logs.h"
 #include "controller/decide/partitions.h"
 #include "proto/config/schema_keys.h"
 #include "proto/config/topic_configs.h"
@@ -111,10 +112,13 @@ int32_t log_ends_best_replica(const struct log_ends *ends, const struct meta_ima
     }
     if (count == 0) return META_NOBODY;
 
-    ptrdiff_t best = best_log(&topic->partitions[number], logs, count) - logs;
+    const struct meta_partition *p = &topic->partitions[number];
+    ptrdiff_t best = best_log(p, logs, count) - logs;
     for (ptrdiff_t i = 0; i < (ptrdiff_t)count; i++) {
-        bool is_equal = logs[i].epoch == logs[best].epoch && logs[i].end == logs[best].end;
-        if (is_equal && holes_are_worse(holes[best], holes[i])) best = i;
+        if (logs[i].epoch != logs[best].epoch || logs[i].end != logs[best].end) continue;
+        /* The first of two such logs wins, unless it has missed a rewind. */
+        const struct candidate_log pair[] = {logs[i], logs[best]};
+        if (holes_are_worse(holes[best], holes[i]) && best_log(p, pair, 2) == pair) best = i;
     }
     return logs[best].broker;
 }
@@ -356,6 +360,7 @@ void recovery_set_leader(struct partition_change *c, const struct log_ends *ends
     if (!is_proven_complete(&r) || knows_of_more(&r)) add_loss(c, &r, from, election, d);
     give_up_holes(c, r.chosen, d);
     maybe_cancel_download(c, &r, d);
+    mirror_log_on_election(c->image, c->topic, (uint32_t)c->number, &r.chosen->log, d);
     if (r.chosen->untiered_end > 0)
         partition_add_loss(c, (struct known_loss){.end_offset = r.chosen->untiered_end,
                                                   .cause = LOSS_TIERING,

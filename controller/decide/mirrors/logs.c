@@ -5,6 +5,7 @@
 #include "controller/decide/mirrors/forks.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/meta/meta_history.h"
 
 void mirror_log_write(const struct meta_topic *topic, uint32_t number, int64_t rewind_offset,
                       const struct meta_mirror_log *log, struct decision *d)
@@ -275,6 +276,23 @@ struct meta_mirror_log mirror_log_after_rewind(const struct meta_image *image,
         add_gap(&log, p->offset, state->tier->start);
     }
     return log;
+}
+
+/* ---- Elections ---- */
+
+void mirror_log_on_election(const struct meta_image *image, const struct meta_topic *topic,
+                            uint32_t number, const struct candidate_log *chosen, struct decision *d)
+{
+    if (!meta_topic_is_mirrored(topic) || number >= topic->mirror->cut_count) return;
+
+    const struct histories all = meta_histories(&topic->partitions[number]);
+    bool has_missed = history_compare(&all, &chosen->histories).comparable_end == 0;
+    if (!has_missed || chosen->epoch < 0 || !is_compacted(image, topic)) return;
+
+    struct meta_mirror_log log = topic->mirror->logs[number];
+    log.is_unproved = true;
+    log.version++;
+    mirror_log_write(topic, number, meta_mirror_rewind_offset(topic, (int32_t)number), &log, d);
 }
 
 /* ---- Promotions ---- */

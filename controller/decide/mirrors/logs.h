@@ -4,6 +4,7 @@
 #define CONTROLLER_DECIDE_MIRRORS_LOGS_H
 
 #include "controller/decide/mirrors/change.h"
+#include "proto/meta/best_log.h"
 
 /* MIRROR_REPORT and MIRROR_ACCEPT_GAPS, for a topic that belongs to the mirror. */
 struct refusal mirror_logs_report(const struct mirror_change *c, uint32_t index);
@@ -27,6 +28,12 @@ struct meta_mirror_log mirror_log_after_rewind(const struct meta_image *image,
 /* Returns whether `p` ends a rewind that leader epochs do not show to an absent replica. */
 bool mirror_rewind_is_recopy(const struct meta_image *image, const struct meta_topic *topic,
                              const struct alter_mirror_partition *p);
+
+/* For an election from outside the ISR and the ELR. The proof of a new copy does not hold for a
+ * compacted log that has missed it, so such a log becomes unproved. */
+void mirror_log_on_election(const struct meta_image *image, const struct meta_topic *topic,
+                            uint32_t number, const struct candidate_log *chosen,
+                            struct decision *d);
 
 /* A log that is being copied again ends below offsets that groups have, and new records will take
  * those. This stores its end as a cut, which lowers them. `ends` has an alter_mirror_partition for

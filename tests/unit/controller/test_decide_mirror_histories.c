@@ -155,6 +155,59 @@ Test(histories, the_election_of_a_log_from_before_a_rewind_limits_the_link)
     cr_expect_leq(meta_mirror_log_of(topic("a"), 0)->copied.end, 50);
 }
 
+/* Broker 3 misses a new copy of a-0, which is then proved. */
+static void copy_again_without_broker_3(void)
+{
+    fixture_fence(f, 3);
+    cr_assert_eq(TOPIC(MIRROR_REPORT, "a",
+                       .partitions =
+                           AT({0, epoch_of("a", 0), 0, 90, MIRROR_REPORT_LOST_TOMBSTONE, 0, 0, 0})),
+                 0);
+    cr_assert(rewind_to(0, 0) == 0 && rewind_to(0, MIRROR_REWIND_DONE) == 0);
+    const struct meta_mirror_log *log = meta_mirror_log_of(topic("a"), 0);
+    cr_assert(log->is_unproved);
+    cr_assert_eq(TOPIC(MIRROR_REPORT, "a",
+                       .partitions = AT(
+                           {0, epoch_of("a", 0), 0, 0, MIRROR_REPORT_PROOF, log->version, 0, 0})),
+                 0);
+    cr_assert_not(meta_mirror_log_of(topic("a"), 0)->is_unproved);
+}
+
+Test(histories, the_proof_of_a_new_copy_does_not_hold_for_a_log_that_has_missed_it)
+{
+    const struct histories before = meta_histories(fixture_partition(f, "a", 0));
+    copy_again_without_broker_3();
+    elect_broker_3(&before);
+    cr_expect(meta_mirror_log_of(topic("a"), 0)->is_unproved);
+}
+
+Test(histories, the_proof_of_a_new_copy_holds_for_a_log_that_has_followed_it)
+{
+    copy_again_without_broker_3();
+    const struct histories after = meta_histories(fixture_partition(f, "a", 0));
+    elect_broker_3(&after);
+    cr_expect_not(meta_mirror_log_of(topic("a"), 0)->is_unproved);
+}
+
+Test(histories, fewer_holes_do_not_elect_a_log_that_has_missed_a_rewind)
+{
+    const struct histories before = meta_histories(fixture_partition(f, "a", 0));
+    copy_again_without_broker_3();
+    const struct histories after = meta_histories(fixture_partition(f, "a", 0));
+    fixture_unfence(f, 3);
+    struct log_ends ends = {0};
+    for (int32_t id = 1; id <= 3; id++) {
+        const struct histories *h = id == 3 ? &before : &after;
+        struct rpc_log_end log = {
+            .topic_id = topic("a")->id, .epoch = 7, .end = 90, .history_count = h->count};
+        memcpy(log.histories, h->list, sizeof log.histories);
+        if (id != 3) holes_add(&log.holes, 10 * id, 30);
+        log_ends_put(&ends, &f->image, id, &log, 0);
+    }
+    cr_expect_eq(log_ends_best_replica(&ends, &f->image, topic("a"), 0, NULL), 2);
+    log_ends_close(&ends);
+}
+
 Test(histories, level_7_lists_that_replica_and_has_neither_links_nor_fences)
 {
     go_to_level_7();
