@@ -151,7 +151,10 @@ void journal_search(struct journal *j, int64_t producer_id, int64_t first_offset
     /* The offsets may come from a snapshot file, so they are not trusted. */
     if (last_offset > j->written) last_offset = j->written;
     if (first_offset > last_offset) first_offset = last_offset;
-    const struct segment *s = j->segments[journal_segment_index(j, last_offset)];
+    /* A segment that begins at the written end may have no file yet. `last_offset` stays, because
+     * a search below the start of an empty log has no result, and would be repeated. */
+    int64_t last_written = last_offset < j->written ? last_offset : j->written - 1;
+    const struct segment *s = j->segments[journal_segment_index(j, last_written)];
     int64_t step = (s->c.end_offset - s->c.base) / (int64_t)(s->c.size / STEP_BYTES + 1);
     if (first_offset < last_offset - step) first_offset = last_offset - step;
     if (first_offset < s->c.base && s != j->segments[0]) first_offset = s->c.base;

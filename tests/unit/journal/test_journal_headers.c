@@ -125,6 +125,36 @@ Test(journal_headers, a_search_that_ends_during_a_truncation_has_no_result)
     cr_expect_null(journal_corruption(r->j));
 }
 
+/* The offsets may come from a snapshot file. Only the write of a batch creates its segment. */
+Test(journal_headers, a_search_past_the_written_end_ignores_a_segment_that_has_no_file_yet)
+{
+    static const int64_t cases[][3] = {{0, END, 3}, {0, INT64_MAX, 3}, {END + 1, END + 1, 0}};
+    rig_append(r,
+               (struct rig_batch){.offset = END, .count = 1, .epoch = 1, .value_bytes = 1u << 20});
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        journal_search(r->j, 5, cases[i][0], cases[i][1]);
+        rig_run_all(r);
+        cr_assert_eq(journal_written(r->j), END);
+        struct search_result found = journal_searched(r->j);
+        cr_expect_eq(found.rc, 0);
+        cr_expect_eq(found.count, cases[i][2]);
+        cr_expect_leq(found.from, END, "the caller would repeat the search");
+        cr_assert_null(journal_corruption(r->j), "%s", journal_corruption(r->j)->why);
+    }
+    journal_flush(r->j);
+    rig_run_all(r);
+    cr_expect(rig_exists(r, "00000000000000000024.log"));
+}
+
+Test(journal_headers, a_search_of_an_empty_log_need_not_be_repeated)
+{
+    cr_assert_eq(journal_truncate(r->j, 0), 0);
+    rig_run_all(r);
+    struct search_result found = search(0);
+    cr_expect_eq(found.rc, 0);
+    cr_expect_eq(found.from, 0);
+}
+
 Test(journal_headers, a_search_reports_a_corrupt_batch_and_succeeds_after_its_repair)
 {
     size_t size = 0;
