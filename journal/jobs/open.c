@@ -460,7 +460,7 @@ static int repair_log(struct inspection *x)
     if (x->is_truncated && (o->drops_valid || has_later_data(x)))
         rc = open_state_missing_end(o, fs, x->c->end_offset);
     if (rc == 0 && x->is_truncated && o->drops_valid)
-        rc = open_keep_tail(o, fs, x->file, x->c, x->size);
+        rc = open_keep_tail(o, fs, x->file, x->c, x->size, x->next_base);
     if (rc == 0 && x->is_truncated) rc = fs->ops->truncate(fs, x->file, x->c->size);
     bool needs_sync = o->options.sync_writes || !o->options.is_complete;
     bool past_point = x->next_base > o->options.recovery_point;
@@ -733,7 +733,9 @@ static void open_run(struct fs *fs, struct job *job)
 {
     struct open_work *o = (struct open_work *)job;
     recover(fs, job);
+    int overlapped_rc = quarantine_commit(fs, &o->overlapped);
     int rc = quarantine_commit(fs, &o->entry);
+    if (rc == 0) rc = overlapped_rc;
     if (rc < 0 && job->rc == 0)
         job->rc = work_fail(&o->w, rc, "cannot keep a part of %s", o->w.dir);
 }
@@ -743,14 +745,20 @@ struct log_statement journal_statement(const struct journal *j)
     return j->statement != NULL ? *j->statement : (struct log_statement){0};
 }
 
+static void report_entry(struct journal *j, const struct new_entry *e)
+{
+    if (e->path.text[0] != '\0')
+        log_burst(j->env, LOG_INFO, "%s: the removed batches are kept in %s", j->dir, e->path.text);
+}
+
 static void report_kept(struct journal *j, const struct open_work *o)
 {
     if (o->is_tail_lost) {
         log_error(j->env, "%s: cannot save the batches truncated at offset %lld: %s", j->dir,
                   (long long)o->segments[o->segment_count - 1].c.end_offset, err_text(-ERR_FULL));
-    } else if (o->entry.path.text[0] != '\0') {
-        log_burst(j->env, LOG_INFO, "%s: the removed batches are kept in %s", j->dir,
-                  o->entry.path.text);
+    } else {
+        report_entry(j, &o->overlapped);
+        report_entry(j, &o->entry);
     }
 }
 

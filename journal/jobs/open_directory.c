@@ -188,10 +188,17 @@ int open_drop_segment(struct open_work *o, struct fs *fs, int64_t base)
 }
 
 int open_keep_tail(struct open_work *o, struct fs *fs, struct file *file, const struct contents *c,
-                   uint64_t size)
+                   uint64_t size, int64_t next_base)
 {
-    int rc = quarantine_copy(fs, entry_of(o, fs), file, c->size, size, c->end_offset);
-    if (rc == 0 && o->entry.path.text[0] != '\0') rc = fs->ops->sync_dir(fs, o->entry.path.text);
+    struct new_entry *e = entry_of(o, fs);
+    /* A stale segment may begin at the same offset, and would replace the tail in a shared entry.
+     */
+    if (next_base <= c->end_offset) {
+        o->overlapped = (struct new_entry){.dir = e->dir, .cause = e->cause};
+        e = &o->overlapped;
+    }
+    int rc = quarantine_copy(fs, e, file, c->size, size, c->end_offset);
+    if (rc == 0 && e->path.text[0] != '\0') rc = fs->ops->sync_dir(fs, e->path.text);
     /* Retention frees space only in a log that is open. */
     o->is_tail_lost = rc == -ERR_FULL;
     return o->is_tail_lost ? 0 : rc;

@@ -64,9 +64,10 @@ struct open_work {
     bool parent_dirty;
     struct tail tail;
     int64_t durable;
-    char report[WORK_WHY_MAX]; /* What was truncated, if anything. */
-    struct new_entry entry;    /* For what was truncated. */
-    bool is_tail_lost;         /* The disk had no space for it. */
+    char report[WORK_WHY_MAX];   /* What was truncated, if anything. */
+    struct new_entry entry;      /* For what was truncated. */
+    struct new_entry overlapped; /* For a tail that a later segment overlaps. */
+    bool is_tail_lost;           /* The disk had no space for it. */
     struct log_statement statement;
     bool has_statement; /* The directory has its file. */
     bool drops_valid;   /* Valid batches follow the truncated ones. */
@@ -96,7 +97,7 @@ MUST_USE int open_drop_segment(struct open_work *o, struct fs *fs, int64_t base)
 
 /* Saves the bytes of `file` after the valid ones of `c` in the quarantine, durably. */
 MUST_USE int open_keep_tail(struct open_work *o, struct fs *fs, struct file *file,
-                            const struct contents *c, uint64_t size);
+                            const struct contents *c, uint64_t size, int64_t next_base);
 
 /* The current batch of `s` would begin a leader epoch. If the checkpoint and the next batches
  * contradict that, the batch is corrupt. `s->header` then gets an epoch that keeps the order. */

@@ -400,11 +400,16 @@ Test(journal_recovery, without_its_first_segment_a_log_is_truncated_where_that_w
     }
 }
 
-static size_t kept_size(int64_t offset)
+static size_t size_in_entry(uint32_t entry, int64_t offset)
 {
     size_t size = 0;
-    if (rig_exists(r, rig_kept(0, offset))) free(rig_load(r, rig_kept(0, offset), &size));
+    if (rig_exists(r, rig_kept(entry, offset))) free(rig_load(r, rig_kept(entry, offset), &size));
     return size;
+}
+
+static size_t kept_size(int64_t offset)
+{
+    return size_in_entry(0, offset);
 }
 
 Test(journal_recovery, segments_after_a_missing_one_are_kept)
@@ -466,6 +471,36 @@ Test(journal_recovery, a_repair_keeps_all_that_follows_a_corrupt_batch)
     expect_end(0);
     cr_expect_eq(kept_size(0), size);
     cr_expect_gt(kept_size(second), 0);
+}
+
+/* The stale segment has only the batch at offset 9. An entry names its files by their offsets. */
+Test(journal_recovery, a_stale_segment_does_not_replace_the_tail_in_the_quarantine)
+{
+    static const struct {
+        size_t corrupt_batch;
+        bool is_repair;
+    } cases[] = {{3, true}, {3, false}, {5, true}};
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        rig_close(r);
+        rig_init(r);
+        write_log(10);
+        size_t size = 0;
+        uint8_t *bytes = rig_load(r, LOG0, &size);
+        size_t batch_bytes = size / 10, at = cases[i].corrupt_batch * batch_bytes;
+        rig_store(r, "00000000000000000009.log", bytes + 3 * batch_bytes, batch_bytes);
+        free(bytes);
+        flip(LOG0, at + BATCH_HEADER_SIZE + 1);
+
+        r->options.truncates_corrupt = cases[i].is_repair;
+        r->options.is_complete = cases[i].is_repair;
+        r->options.recovery_point = 0;
+        rig_open(r);
+        int64_t end = 3 * (int64_t)cases[i].corrupt_batch;
+        expect_end(end);
+        cr_expect_eq(size_in_entry(0, end), size - at, "case %zu: %zu of %zu bytes", i,
+                     size_in_entry(0, end), size - at);
+        cr_expect_eq(size_in_entry(1, 9), batch_bytes, "case %zu", i);
+    }
 }
 
 Test(journal_recovery, a_repair_keeps_all_that_follows_a_missing_first_segment)
