@@ -519,7 +519,7 @@ static int truncate_zeros(struct inspection *x)
     return 0;
 }
 
-/* Opens and validates segment `i`. *truncated: the following segments must be removed. */
+/* Opens and validates segment `i`. *truncated: the following segments must leave the log. */
 static int inspect(struct open_work *o, struct fs *fs, uint32_t i, bool *truncated)
 {
     struct found_segment *out = &o->segments[i];
@@ -562,8 +562,8 @@ static int inspect(struct open_work *o, struct fs *fs, uint32_t i, bool *truncat
     }
     if ((hole || overlap) && !x.is_truncated) {
         (void)snprintf(o->report, sizeof o->report,
-                       "%.380s: ends at offset %" PRId64 "; segments from offset %" PRId64
-                       " onward were removed",
+                       "%.360s: ends at offset %" PRId64 "; segments from offset %" PRId64
+                       " onward were moved to the quarantine unless empty",
                        path.text, out->c.end_offset, x.next_base);
         x.is_truncated = true;
     }
@@ -607,11 +607,11 @@ static int inspect_all(struct open_work *o, struct fs *fs)
         int rc = inspect(o, fs, i, &truncated);
         if (rc < 0) return rc;
     }
-    /* Removes the segments past the truncation, newest first, so that a crash leaves no gap. */
+    /* The segments past the truncation leave newest first, so that a crash leaves no gap. */
     for (uint32_t i = o->logs.count; i > o->segment_count; i--) {
         int rc = open_drop_segment(o, fs, o->logs.items[i - 1]);
         if (rc < 0)
-            return work_fail(&o->w, rc, "cannot remove a truncated segment in %s", o->w.dir);
+            return work_fail(&o->w, rc, "cannot move a segment of %s to the quarantine", o->w.dir);
         o->names_dirty = true;
     }
     return open_remove_below_start(o, fs);

@@ -214,7 +214,8 @@ static int remove_all_segments(struct open_work *o, struct fs *fs)
         rc = open_drop_segment(o, fs, o->logs.items[i - 1]);
     }
     if (rc == 0) rc = files_sync_names(fs, o->w.dir, false);
-    if (rc < 0) return work_fail(&o->w, rc, "cannot remove a truncated segment in %s", o->w.dir);
+    if (rc < 0)
+        return work_fail(&o->w, rc, "cannot move a segment of %s to the quarantine", o->w.dir);
     o->logs.count = 0;
     return 0;
 }
@@ -239,8 +240,8 @@ static int check_first_segment(struct open_work *o, struct fs *fs)
                          path.text, start);
     }
     (void)snprintf(o->report, sizeof o->report,
-                   "%.380s: the log starts at offset %" PRId64 "; segments from offset %" PRId64
-                   " onward were removed",
+                   "%.360s: the log starts at offset %" PRId64 "; segments from offset %" PRId64
+                   " onward were moved to the quarantine unless empty",
                    path.text, start, base);
     return remove_all_segments(o, fs);
 }

@@ -434,6 +434,7 @@ Test(journal_recovery, segments_after_a_missing_one_are_kept)
         rig_open(r);
         expect_end(lost);
         cr_expect_eq(kept_size(next), size, "first: %d", is_first);
+        cr_expect_not_null(strstr(r->last_log, "moved to the quarantine"), "%s", r->last_log);
     }
 }
 
@@ -511,6 +512,7 @@ Test(journal_recovery, a_repair_keeps_all_that_follows_a_missing_first_segment)
     rig_open(r);
     expect_end(0);
     cr_expect_gt(kept_size(second), 0);
+    cr_expect_not_null(strstr(r->last_log, "moved to the quarantine"), "%s", r->last_log);
 }
 
 Test(journal_recovery, a_log_that_was_reset_misses_no_segment)
