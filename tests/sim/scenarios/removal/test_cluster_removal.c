@@ -7,10 +7,12 @@
 #include "broker/quarantine/quarantine.h"
 #include "controller/decide/elect_leaders_api.h"
 #include "controller/quorum/quorum.h"
+#include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/meta/meta_history.h"
 #include "proto/msg/admin/create_topics.h"
 #include "proto/msg/admin/delete_topics.h"
+#include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/cluster/alter_partition_reassignments.h"
 #include "proto/msg/data/delete_records.h"
 #include "tests/sim/scenarios/cluster_rig.h"
@@ -298,6 +300,43 @@ Test(cluster_removal, a_replica_is_held_if_it_was_written_to_before_its_move_was
     cluster_rig_run_ms(&r, 50);
 
     sim_disk_stall(broker(&r, 2)->node, 900000);
+    move(&r, IDS(2));
+    cluster_rig_run_ms(&r, 300);
+    lose_unsynced(&r, 2);
+    cluster_rig_run_ms(&r, 10000);
+    start(&r, 2);
+    cr_expect_eq(copy_count(&r, 1), 1);
+    cluster_rig_close(&r);
+}
+
+static void flush_each_message(struct cluster_rig *r)
+{
+    struct incremental_alter_configs_request_config config = {
+        .name = slice_of_text("flush.messages"), .value = slice_of_text("1")};
+    struct incremental_alter_configs_request_resource topic = {
+        CONFIG_RESOURCE_TOPIC, slice_of_text(CLUSTER_RIG_TOPIC), {&config, 1}};
+    cluster_rig_send(r, KAFKA_API_INCREMENTAL_ALTER_CONFIGS,
+                     &(struct incremental_alter_configs_request){.resources = {&topic, 1}});
+    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+    cluster_rig_run_ms(r, 50);
+    cr_assert(cluster_rig_partition(r, 0)->config.flush_each);
+}
+
+/* The setting is newer than the last record, which broker 2 has acknowledged without a sync. */
+Test(cluster_removal, a_replica_is_held_although_flush_messages_is_1)
+{
+    struct cluster_rig r;
+    open_filled(&r, IDS(1));
+    sim_block_both(broker(&r, 1)->node, broker(&r, 3)->node, true);
+    send_move(&r, IDS(2, 3));
+    cluster_rig_run_ms(&r, 1500);
+    cr_assert(id_set_has(&state(&r, 0)->isr, 2));
+    cluster_rig_write(&r, 0);
+    journal_sync(cluster_rig_partition(&r, 0)->journal);
+    cluster_rig_run_ms(&r, 50);
+
+    sim_disk_stall(broker(&r, 2)->node, 900000);
+    flush_each_message(&r);
     move(&r, IDS(2));
     cluster_rig_run_ms(&r, 300);
     lose_unsynced(&r, 2);
