@@ -267,6 +267,11 @@ static void recover_quorum(void)
 }
 
 /* The lost decisions have a fork and a failover. */
+static uint32_t entry_count(int32_t id)
+{
+    return quarantined_in(sim_node_fs(race_node(id)), CLUSTER_LOG_DIR, ".log").entry_count;
+}
+
 Test(histories, a_recovery_removes_nothing_from_logs_that_equal_the_leaders)
 {
     open_with(race_options(2));
@@ -280,6 +285,8 @@ Test(histories, a_recovery_removes_nothing_from_logs_that_equal_the_leaders)
     race_start(2);
     race_expect_in_sync(2, 0, 17);
     cluster_rig_run_ms(&rig, 65000); /* The checkpoints have the high watermark. */
+    const uint32_t entry_counts[] = {entry_count(1), entry_count(2)};
+    cr_assert_eq(entry_counts[0], 1, "broker 1 has kept its tail from before the fork");
 
     restore_controller();
     recover_quorum();
@@ -287,6 +294,8 @@ Test(histories, a_recovery_removes_nothing_from_logs_that_equal_the_leaders)
     for (int32_t id = 1; id <= 2; id++) {
         race_expect_in_sync(id, 0, 17);
         cr_expect_eq(race_replica(id)->steps.truncation_count, 0);
+        /* A replica whose log is set aside starts again, with a new count. */
+        cr_expect_eq(entry_count(id), entry_counts[id - 1], "broker %d", id);
         cr_expect(has_stored(id, FILE_PATH));
     }
 }
