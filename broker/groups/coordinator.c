@@ -81,7 +81,7 @@ static void on_loaded(struct coordinator *base)
         activate_entry(e);
         count++;
     }
-    mirrored_offsets_lower(c);
+    mirrored_offsets_lower(c, false);
     if (count == 0 && c->base.loaded_records == 0) return;
     log_info(gs->env, "%s-%d: loaded %u groups from %llu records in %llu ms", OFFSETS_TOPIC,
              c->base.key.partition, count, (unsigned long long)c->base.loaded_records,
@@ -217,10 +217,12 @@ static void run_expiry(struct groups *gs)
         if (c->base.state != COORDINATOR_ACTIVE) continue;
         if (c->next_cleanup_ms <= now_ms) {
             c->next_cleanup_ms = now_ms + gs->options->groups.retention_check_ms;
-            mirrored_offsets_lower(c); /* A write may have failed. */
+            mirrored_offsets_lower(c, false); /* An older commit may have ended since. */
             expiry_clean(c);
         }
+        if (c->next_lowering_ms <= now_ms) mirrored_offsets_lower(c, true);
         earlier(&gs->cleanup_ms, c->next_cleanup_ms);
+        earlier(&gs->cleanup_ms, c->next_lowering_ms);
     }
 }
 

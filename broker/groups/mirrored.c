@@ -11,6 +11,7 @@
 #include "proto/msg/mirror/copy_offsets.h"
 
 #define RENEWALS 4 /* Of an unchanged offset, per offsets.retention.minutes. */
+#define LOWERING_RETRY_MS 1000
 
 /* The offsets that a group gets. */
 struct copy {
@@ -190,22 +191,29 @@ static bool is_cutting(const struct meta_mirror_topic *mirror)
     return true;
 }
 
-/* `are_all_older`: no offset can be from after the rewind, whatever the clocks say. */
-static bool lower_offset(struct copy *copy, const struct meta_topic *topic,
-                         const struct offset_partition *o, bool are_all_older)
+int64_t mirrored_offset_cut(const struct offset_partition *o, const struct meta_topic *topic)
 {
     const struct meta_mirror_topic *mirror = topic->mirror;
-    if (!offset_is_of_topic(o, &topic->id) || !offset_is_idle(o)) return false;
+    if (mirror == NULL || mirror->cut_ms == 0 || !offset_is_of_topic(o, &topic->id)) return -1;
 
     int64_t cut =
         (uint32_t)o->partition < mirror->cut_count ? mirror->cut_offsets[o->partition] : -1;
-    if (cut < 0 || o->value.offset <= cut) return false;
+    if (cut < 0 || o->value.offset <= cut) return -1;
 
-    /* No offset is copied after the cut of a promotion, whatever the clocks say. */
+    /* Whatever the clocks say, no offset is copied after the cut of a promotion, and none is from
+     * after a rewind that still runs. */
     bool is_of_promotion = mirror->state == MIRROR_PROMOTED && mirror->cut_ms == mirror->since_ms;
     bool is_older = offset_precedes_cut(&o->value, topic, o->partition) ||
-                    (is_of_promotion && o->value.is_mirrored);
-    if (!is_older && !are_all_older) return false;
+                    (is_of_promotion && o->value.is_mirrored) || is_cutting(mirror);
+    return is_older ? cut : -1;
+}
+
+/* Returns whether the offset is above a cut. One that is not idle waits for a later pass. */
+static bool lower_offset(struct copy *copy, const struct meta_topic *topic,
+                         const struct offset_partition *o)
+{
+    int64_t cut = mirrored_offset_cut(o, topic);
+    if (cut < 0 || !offset_is_idle(o)) return cut >= 0;
 
     struct offset_value value = o->value;
     value.offset = cut;
@@ -216,32 +224,42 @@ static bool lower_offset(struct copy *copy, const struct meta_topic *topic,
     return true;
 }
 
-static void lower_group(struct group_entry *e)
+/* Returns whether any offset is above a cut. */
+static bool lower_group(struct group_entry *e, bool is_retry)
 {
     const struct groups *gs = e->coordinator->host;
     struct copy copy = {.entry = e};
+    bool has_any = false;
     for (const struct offset_topic *t = e->offsets.topics; t != NULL; t = t->hh.next) {
         const struct meta_topic *topic = meta_topic_by_name(gs->image, t->name);
         if (topic == NULL || topic->mirror == NULL || topic->mirror->cut_ms == 0) continue;
 
-        bool are_all_older = is_cutting(topic->mirror);
         uint32_t count = 0;
         for (const struct offset_partition *o = t->partitions; o != NULL; o = o->hh.next)
-            count += lower_offset(&copy, topic, o, are_all_older);
-        if (count == 0) continue;
+            count += lower_offset(&copy, topic, o);
+        has_any |= count > 0;
+        if (count == 0 || is_retry) continue;
         log_info(gs->env, "group %.*s: %u offsets of %s go back to where the topic was rewound",
                  SLICE_TEXT(e->group->id), count, topic->name);
     }
     flush(&copy);
+    return has_any;
 }
 
-void mirrored_offsets_lower(struct group_coordinator *c)
+void mirrored_offsets_lower(struct group_coordinator *c, bool is_retry)
 {
-    if (c->host->cuts_hash == 0) return;
+    struct groups *gs = c->host;
+    c->next_lowering_ms = ENV_NEVER;
+    if (gs->cuts_hash == 0) return;
 
+    bool has_any = false;
     for (struct group_entry *e = c->entries; e != NULL; e = e->hh.next) {
-        if (!e->is_deleting) lower_group(e);
+        if (!e->is_deleting) has_any |= lower_group(e, is_retry);
     }
+    if (!has_any) return;
+
+    c->next_lowering_ms = env_now_ms(gs->env) + LOWERING_RETRY_MS;
+    if (c->next_lowering_ms < gs->cleanup_ms) gs->cleanup_ms = c->next_lowering_ms;
 }
 
 void mirrored_offsets_on_image(struct groups *gs)
@@ -258,6 +276,6 @@ void mirrored_offsets_on_image(struct groups *gs)
     gs->cuts_hash = hash;
     struct group_coordinator *c;
     for (c = group_coordinator_of(gs->base.table); c != NULL; c = c->base.hh.next) {
-        if (c->base.state == COORDINATOR_ACTIVE) mirrored_offsets_lower(c);
+        if (c->base.state == COORDINATOR_ACTIVE) mirrored_offsets_lower(c, false);
     }
 }

@@ -17,8 +17,13 @@
 
 void request_copy_offsets(struct groups *gs, struct group_request *req);
 
-/* Applies (3) to the groups of a coordinator. */
-void mirrored_offsets_lower(struct group_coordinator *c);
+/* Returns the offset to which (3) lowers this one, or -1. A reader must not wait for the write,
+ * which may fail. */
+int64_t mirrored_offset_cut(const struct offset_partition *o, const struct meta_topic *topic);
+
+/* Applies (3) to the groups of a coordinator. Sets next_lowering_ms until all is committed. A retry
+ * logs nothing. */
+void mirrored_offsets_lower(struct group_coordinator *c, bool is_retry);
 
 /* Applies (3) to all groups if the image has a new rewind. */
 void mirrored_offsets_on_image(struct groups *gs);

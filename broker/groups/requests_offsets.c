@@ -1,5 +1,6 @@
 #include "broker/coordinator/confirmation.h"
 #include "broker/groups/entries.h"
+#include "broker/groups/mirrored.h"
 #include "broker/groups/requests.h"
 #include "broker/groups/responses.h"
 #include "broker/groups/results.h"
@@ -32,8 +33,10 @@ static bool must_wait(const struct offset_partition *e, const struct meta_topic 
     return offset_is_unstable(e, topic != NULL ? topic->id : (struct uuid){0});
 }
 
-static struct offset_fetch_response_group_partition
-fetched(int32_t partition, const struct offset_partition *e, int16_t error)
+static struct offset_fetch_response_group_partition fetched(int32_t partition,
+                                                            const struct offset_partition *e,
+                                                            const struct meta_topic *topic,
+                                                            int16_t error)
 {
     struct offset_fetch_response_group_partition out = {
         .partition_index = partition,
@@ -43,8 +46,9 @@ fetched(int32_t partition, const struct offset_partition *e, int16_t error)
         .error_code = error,
     };
     if (e == NULL) return out;
-    out.committed_offset = e->value.offset;
-    out.committed_leader_epoch = e->value.leader_epoch;
+    int64_t cut = topic != NULL ? mirrored_offset_cut(e, topic) : -1;
+    out.committed_offset = cut >= 0 ? cut : e->value.offset;
+    out.committed_leader_epoch = cut >= 0 ? -1 : e->value.leader_epoch;
     out.metadata = e->value.metadata;
     return out;
 }
@@ -68,8 +72,8 @@ static bool fetch_named(struct groups *gs, const struct group_entry *e, struct f
         const struct offset_partition *at =
             e != NULL && error == 0 ? offsets_find(&e->offsets, name, numbers[i]) : NULL;
         parts[i] = must_wait(at, topic, mode)
-                       ? fetched(numbers[i], NULL, KAFKA_UNSTABLE_OFFSET_COMMIT)
-                       : fetched(numbers[i], is_current(at, topic) ? at : NULL, error);
+                       ? fetched(numbers[i], NULL, topic, KAFKA_UNSTABLE_OFFSET_COMMIT)
+                       : fetched(numbers[i], is_current(at, topic) ? at : NULL, topic, error);
     }
     *out = (struct offset_fetch_response_group_topic){
         .name = requested->name, .topic_id = requested->topic_id, .partitions = {parts, count}};
@@ -87,9 +91,9 @@ static bool fetch_topic(struct groups *gs, const struct offset_topic *t, struct 
     struct offset_partition *at;
     for (at = t->partitions; at != NULL; at = at->hh.next) {
         if (must_wait(at, topic, mode)) {
-            parts[count++] = fetched(at->partition, NULL, KAFKA_UNSTABLE_OFFSET_COMMIT);
+            parts[count++] = fetched(at->partition, NULL, topic, KAFKA_UNSTABLE_OFFSET_COMMIT);
         } else if (is_current(at, topic)) {
-            parts[count++] = fetched(at->partition, at, KAFKA_NONE);
+            parts[count++] = fetched(at->partition, at, topic, KAFKA_NONE);
         }
     }
     *out =

@@ -111,6 +111,7 @@ struct group_coordinator {
     struct unverified_commit *unverified; /* utlist; see requests_commits.c. */
     int32_t state_epoch; /* The highest of its share groups, also of deleted ones. */
     uint64_t next_cleanup_ms;
+    uint64_t next_lowering_ms; /* Of offsets above a cut (mirrored.h); or ENV_NEVER. */
 };
 
 static inline struct group_coordinator *group_coordinator_of(struct coordinator *base)
@@ -127,7 +128,7 @@ struct groups {
     struct calls *calls;
     const struct group_kind *const *kinds; /* kind.h, by enum group_type. */
     struct group_options group_options;
-    uint64_t cleanup_ms;             /* The first coordinator's next_cleanup_ms, or earlier. */
+    uint64_t cleanup_ms;             /* The first cleanup or lowering, or earlier. */
     uint64_t cuts_hash;              /* Of the rewinds in the image (mirrored.h); 0: none. */
     struct waiting_request *waiting; /* uthash, by number; excludes `newest`. */
     struct group_request *newest;    /* Most are answered before the next one. Or NULL. */

@@ -683,3 +683,83 @@ Claim(a_producer_gets_a_new_id_if_a_second_loss_may_have_taken_its_skip)
     cr_expect_neq(init("a", 4).id, a.id);
     cr_expect_eq(init("b", 4).epoch, b.epoch + 2 + 2 * TXN_EPOCH_GAP);
 }
+
+/* ---- The cuts of a mirror ---- */
+
+/* The topic is promoted with this cut in partition 0, and in a new leader epoch. */
+static void promote_with_cut(int64_t cut)
+{
+    const struct uuid id = {{7}};
+    const struct slice source = slice_of_text("source");
+    rig.options.groups.retention_check_ms = 600000;
+    rig_run_ms(&rig, 1000); /* The last check. */
+    set_feature(META_FEATURE_METADATA, META_LEVEL_HISTORY);
+    struct meta_record records[] = {
+        {META_MIRROR, .mirror = {id, slice_of_text("m"), source, false}},
+        {META_MIRROR_TOPIC, .mirror_topic = {.topic_id = rig.topic_id,
+                                             .mirror_id = id,
+                                             .source_cluster_id = source,
+                                             .message = slice_of_text(""),
+                                             .state = MIRROR_COPYING,
+                                             .cut_count = 1}},
+        {META_MIRROR_REWIND,
+         .mirror_rewind =
+             {rig.topic_id, 0, -1, cut, 1, {.version = 1, .cut_epoch = MIRROR_EPOCH_GAP + 1}}},
+        partition_record(0, 1)};
+    records[3].partition.topic_id = rig.topic_id;
+    records[3].partition.leader_epoch = MIRROR_EPOCH_GAP;
+    rig_apply(&rig, (struct meta_record[]){records[0], records[1], records[3]}, 3);
+    records[1].mirror_topic.state = MIRROR_PROMOTED;
+    records[3].partition.leader_epoch++;
+    records[3].partition.partition_epoch++;
+    rig_apply(&rig, records + 1, 3);
+    rig_run_ms(&rig, SETTLE_MS);
+}
+
+static int64_t stored_offset(void)
+{
+    return offsets_find(&coordinator()->entries->offsets, TOPIC, 0)->value.offset;
+}
+
+static void expect_fetched(int64_t offset)
+{
+    cr_expect_eq(fetch(0, false), offset);
+    cr_expect_eq(fetch_of((struct offset_fetch_request_topic_array){.count = -1}, false), offset);
+}
+
+Claim(an_offset_goes_back_to_a_cut_although_the_write_fails)
+{
+    send_plain(0, 50);
+    configure_offsets("max.message.bytes", "70");
+    promote_with_cut(20);
+    cr_assert_eq(stored_offset(), 50);
+    expect_fetched(20);
+
+    configure_offsets("max.message.bytes", "100000");
+    rig_run_ms(&rig, 1500);
+    cr_expect_eq(stored_offset(), 20);
+    send_plain(0, 30);
+    EXPECT(0, 30, 30);
+}
+
+Claim(an_offset_goes_back_to_a_cut_although_a_transaction_is_open)
+{
+    struct client c = init("a", 4);
+    send_plain(0, 50);
+    write_offset(&c, 0, 60);
+    promote_with_cut(20);
+    expect_fetched(20);
+
+    end(&c, false);
+    rig_run_ms(&rig, 1500);
+    cr_expect_eq(stored_offset(), 20);
+}
+
+Claim(an_offset_from_before_a_cut_goes_back_when_its_transaction_commits)
+{
+    struct client c = init("a", 4);
+    write_offset(&c, 0, 60);
+    promote_with_cut(20);
+    end(&c, true);
+    EXPECT(0, 20, 20);
+}
