@@ -86,13 +86,22 @@ static bool diverges(struct partition *p, struct op *op)
     return true;
 }
 
+/* A rewind compares no record below our log start offset with the source's (DESIGN 17.8). The
+ * follower learns that offset from the response, and joins the ISR with its next fetch. */
+static bool has_uncompared_records(const struct partition *p, const struct op *op)
+{
+    return partition_is_rewinding(p) && op->fetch.log_start < partition_log_start(p) &&
+           !partition_is_tiered(p); /* That one is in the metadata. */
+}
+
 static void note_follower(struct partition *p, const struct op *op)
 {
     struct replica_event event = {.kind = REPLICA_FETCHED};
     event.fetched.id = op->group->replica_id;
     event.fetched.broker_epoch = op->group->replica_epoch;
     event.fetched.is_eligible =
-        followers_is_eligible(p->host, op->group->replica_id, op->group->replica_epoch);
+        followers_is_eligible(p->host, op->group->replica_id, op->group->replica_epoch) &&
+        !has_uncompared_records(p, op);
     event.fetched.alive_ms = op->group->replica_alive_ms;
     event.fetched.offset = op->fetch.offset;
     event.fetched.log_start = op->fetch.log_start;

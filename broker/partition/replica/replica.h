@@ -64,8 +64,9 @@ struct replica_pause {
 struct replica_peer {
     int32_t id;
     bool has_fetched; /* In this leader epoch. */
-    bool is_eligible; /* At its last fetch: unfenced, not stopping, current broker epoch. */
-    bool is_excused;  /* A pause has restarted its hang time since that fetch. */
+    /* At its last fetch: unfenced, not stopping, current broker epoch; in a rewind, our start. */
+    bool is_eligible;
+    bool is_excused; /* A pause has restarted its hang time since that fetch. */
     int64_t broker_epoch;
     int64_t end;           /* Its log end offset. */
     int64_t start;         /* Its log start offset. */

@@ -92,7 +92,8 @@ struct mirrored_position mirrored_position_before(const struct partition *p,
 bool mirrored_lacks_bucket(const struct partition *p);
 
 /* Records below the leader's log start offset are not compared with the source's. Returns whether
- * no replica that may become the leader has any. The proposal of a rewind offset waits for that. */
+ * no replica that may become the leader has any. The proposal of a rewind offset waits for that.
+ * No follower with such records joins the ISR during a rewind (read/fetch.c). */
 bool mirrored_has_common_start(const struct partition *p);
 
 /* Precedes the proposal of a rewind offset, which waits while partition_has_tail_in_bucket(). */

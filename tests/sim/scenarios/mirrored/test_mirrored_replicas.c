@@ -394,6 +394,41 @@ Test(mirrored_replicas, so_does_one_after_a_promotion_during_the_rewind)
     expect_logs(0, 25, leader()->producers.promoted_epoch);
 }
 
+/* Broker 1 returns with the offsets 0 to 19. The leader has deleted them, so nobody compares them
+ * with the source's. */
+static void expect_join_without_deleted_records(bool has_cut)
+{
+    copy(0, 20, 7);
+    settle_for(4 * SETTLE_MS);
+    sim_node_kill(node(1));
+    cluster_rig_run_ms(&rig, 4 * SETTLE_MS);
+    executor_raise_start(leader(), 20, PROOF_REQUESTED);
+    settle_for(10 * SETTLE_MS);
+    alter(MIRROR_REWIND, 0);
+    if (has_cut) {
+        sim_block(node(2), node(0), true); /* The rewind does not end. */
+        alter(MIRROR_REWIND_TO, 20);
+    }
+    sim_link_delay(node(0), node(1), 50000);
+    cluster_start(&rig.cluster.brokers[1]);
+    for (uint32_t ms = 0; !id_set_has(&leader()->replica.isr, 2); ms++) {
+        cr_assert_lt(ms, 10000);
+        cluster_rig_run_ms(&rig, 1);
+    }
+    cr_assert(partition_is_rewinding(leader()));
+    cr_expect_eq(journal_start(replica(1)->journal), 20);
+}
+
+Test(mirrored_replicas, a_replica_joins_a_rewind_only_with_the_start_of_the_leader)
+{
+    expect_join_without_deleted_records(false);
+}
+
+Test(mirrored_replicas, so_it_does_after_the_cut)
+{
+    expect_join_without_deleted_records(true);
+}
+
 /* Broker 1 has the offsets 0 to 9. A response with 10 to 19 reaches it in about 300 ms. */
 static void delay_response(void)
 {
