@@ -41,20 +41,33 @@ static void fill_partition(const struct request *r, const struct op *op, bool is
     out->high_watermark = op->log_size.high_watermark;
 }
 
+static bool fill_histories(struct shard *s, const struct histories *h, struct slice *out)
+{
+    char text[HISTORY_TEXT_MAX];
+    size_t size = history_format(h, text);
+    uint8_t *bytes = arena_take(&s->scratch, size + 1, 1);
+    if (bytes == NULL) return false;
+
+    memcpy(bytes, text, size);
+    *out = slice_of(bytes, size);
+    return true;
+}
+
 static bool fill_election(struct shard *s, const struct op *op,
                           struct describe_log_dirs_response_partition *out)
 {
     const struct meta_partition *p = meta_partition_find(&s->image, op->topic_id, op->partition);
-    if (p == NULL || op->log_size.epochs == NULL) return true;
+    const struct candidate_log *log = op->log_size.candidate;
+    if (p == NULL || log == NULL) return true;
     struct describe_log_dirs_response_epoch *epochs =
-        arena_take(&s->scratch, op->log_size.epoch_count + 1, sizeof *epochs);
+        arena_take(&s->scratch, log->epoch_count + 1, sizeof *epochs);
     struct describe_log_dirs_response_isr_exit *exits =
         arena_take(&s->scratch, p->isr_exit_count + 1, sizeof *exits);
     if (epochs == NULL || exits == NULL) return false;
 
-    for (uint32_t i = 0; i < op->log_size.epoch_count; i++) {
-        epochs[i].epoch = op->log_size.epochs[i].epoch;
-        epochs[i].start_offset = op->log_size.epochs[i].start_offset;
+    for (uint32_t i = 0; i < log->epoch_count; i++) {
+        epochs[i].epoch = log->epochs[i].epoch;
+        epochs[i].start_offset = log->epochs[i].start_offset;
     }
     for (uint32_t i = 0; i < p->isr_exit_count; i++) {
         exits[i].id = p->isr_exits[i].id;
@@ -62,11 +75,14 @@ static bool fill_election(struct shard *s, const struct op *op,
     }
     out->unclean_epoch = meta_unclean_epoch(p);
     out->epochs.items = epochs;
-    out->epochs.count = (int32_t)op->log_size.epoch_count;
+    out->epochs.count = (int32_t)log->epoch_count;
     out->isr_exits.items = exits;
     out->isr_exits.count = (int32_t)p->isr_exit_count;
     out->eligible_exits = (int32_t)p->eligible_exits;
-    return true;
+
+    const struct histories all = meta_histories(p);
+    const struct histories own = meta_log_histories(p, &log->histories, op->log_size.epoch);
+    return fill_histories(s, &all, &out->histories) && fill_histories(s, &own, &out->log_histories);
 }
 
 /* Lists the replicas in this directory. Adjacent ops of one topic share its entry. */

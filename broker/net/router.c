@@ -190,7 +190,7 @@ void route_free(struct request *r)
             free(g->ops[j].list.lag);
         for (uint32_t j = 0; j < g->count && g->kind == OP_LOG_SIZE; j++) {
             free(g->ops[j].log_size.copies);
-            free(g->ops[j].log_size.epochs);
+            free(g->ops[j].log_size.candidate);
         }
         for (uint32_t j = 0; j < g->count && g->kind == OP_FETCH; j++) {
             free(g->ops[j].fetch.aborted);

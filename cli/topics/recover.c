@@ -68,6 +68,11 @@ static struct meta_partition *state_of(struct pool *pool,
         state->isr_exits[state->isr_exit_count++] =
             (struct isr_exit){p->isr_exits.items[i].id, p->isr_exits.items[i].leader_epoch};
     }
+    struct histories *all = pool_take(pool, 1, sizeof *all);
+    if (history_parse(p->histories, all) != 0) return state; /* An earlier release. */
+
+    state->history = all->list[--all->count];
+    if (all->count > 0) state->ancestors = all;
     return state;
 }
 
@@ -89,6 +94,7 @@ static void add_logs(const struct selection *s, int32_t broker,
             log->epochs[log->epoch_count++] =
                 (struct log_epoch){p->epochs.items[j].epoch, p->epochs.items[j].start_offset};
         }
+        r->lacks_histories |= history_parse(p->log_histories, &log->histories) != 0;
         if (p->isr_exits.count > 0) r->state = state_of(&s->m->pool, p);
     }
 }
@@ -172,6 +178,8 @@ static const struct replica_log *best_of(const struct recovery *r)
                                              .end = one->end,
                                              .high_watermark = one->high_watermark,
                                              .epoch_count = one->epoch_count};
+        /* A log without them would seem to have missed each fork. */
+        if (!r->lacks_histories) logs[count].histories = one->histories;
         memcpy(logs[count++].epochs, one->epochs, sizeof one->epochs);
     }
     const struct candidate_log *best =

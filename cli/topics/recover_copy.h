@@ -17,6 +17,7 @@ struct replica_log {
     struct hole holes; /* From the first to the last one. */
     uint32_t epoch_count;
     struct log_epoch epochs[LOG_EPOCHS_MAX];
+    struct histories histories; /* Empty from an earlier release. */
 };
 
 struct recovery_copy {
@@ -33,8 +34,9 @@ struct recovery {
         struct replica_log *items; /* Of the brokers that have answered. */
         size_t count;
     } online;
+    bool lacks_histories;         /* A broker has sent none for its log. */
     struct meta_partition *state; /* What best_log() needs; NULL: no broker has sent it. */
-    struct i32_array offline; /* The brokers that are running, but whose replica is offline. */
+    struct i32_array offline;     /* The brokers that are running, but whose replica is offline. */
     struct {
         struct recovery_copy *items;
         size_t count;

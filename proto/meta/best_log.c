@@ -114,34 +114,28 @@ static bool has_deleted_more(const struct candidate_log *other, const struct can
     return history_compare(&other->histories, &chosen->histories).common_end >= chosen->end;
 }
 
-static bool has_followed(const struct candidate_log *log, const struct log_history *fork)
-{
-    for (uint32_t i = 0; i < log->histories.count; i++) {
-        if (log->histories.list[i].id == fork->id) return true;
-    }
-    return false;
-}
-
-/* Returns the last rewind that a log has followed, if that log reaches the cut.
+/* Returns the histories up to the last rewind that a log has followed, if that log reaches the cut.
  * Zeroed: there is none, or the source may no longer supply the offsets above the cut. */
-static struct log_history followed_rewind(const struct meta_partition *p,
-                                          const struct candidate_log *logs, uint32_t count)
+static struct histories followed_rewinds(const struct meta_partition *p,
+                                         const struct candidate_log *logs, uint32_t count)
 {
-    const struct histories all = meta_histories(p);
-    for (const struct log_history *x = history_last(&all); x > all.list && x->id != 0; x--) {
+    for (struct histories h = meta_histories(p); h.count > 1; h.count--) {
+        const struct log_history *x = history_last(&h);
+        if (x->id == 0) break;
         if (x->cause == HISTORY_ELECTION) continue;
         if (x->cause != HISTORY_REWIND && x->cause != HISTORY_RECOPY) break;
         for (uint32_t i = 0; i < count; i++) {
-            if (has_followed(&logs[i], x) && logs[i].end >= x->fork_offset) return *x;
+            bool has_followed = history_missed_cut(&h, &logs[i].histories) == INT64_MAX;
+            if (has_followed && logs[i].end >= x->fork_offset) return h;
         }
     }
-    return (struct log_history){0};
+    return (struct histories){0};
 }
 
-/* Its epochs are the source's, so they do not show that the rewind has given up its tail. */
-static bool has_missed(const struct candidate_log *log, const struct log_history *rewind)
+/* Its epochs are the source's, so they do not show that a rewind has given up its tail. */
+static bool has_missed(const struct candidate_log *log, const struct histories *rewinds)
 {
-    return rewind->id != 0 && log->end > rewind->fork_offset && !has_followed(log, rewind);
+    return rewinds->count > 0 && log->end > history_missed_cut(rewinds, &log->histories);
 }
 
 const struct candidate_log *best_log(const struct meta_partition *p,
@@ -149,12 +143,12 @@ const struct candidate_log *best_log(const struct meta_partition *p,
 {
     CHECK(count <= META_REPLICAS_MAX);
 
-    const struct log_history rewind = followed_rewind(p, logs, count);
+    const struct histories rewinds = followed_rewinds(p, logs, count);
     const struct candidate_log *ranked[META_REPLICAS_MAX];
     uint32_t ranked_count = 0;
     for (uint32_t i = 0; i < count; i++) {
         CHECK(logs[i].epoch_count <= LOG_EPOCHS_MAX);
-        if (has_missed(&logs[i], &rewind)) continue;
+        if (has_missed(&logs[i], &rewinds)) continue;
         struct rank rank = rank_of(p, &logs[i]);
         uint32_t at = ranked_count++;
         for (; at > 0 && ranks_above(rank, rank_of(p, ranked[at - 1])); at--)
@@ -179,7 +173,7 @@ const struct candidate_log *best_log(const struct meta_partition *p,
     for (uint32_t i = 0; i < ranked_count; i++) {
         if (has_deleted_more(ranked[i], chosen)) chosen = ranked[i];
     }
-    while (logs->epoch != chosen->epoch || logs->end != chosen->end || has_missed(logs, &rewind))
+    while (logs->epoch != chosen->epoch || logs->end != chosen->end || has_missed(logs, &rewinds))
         logs++;
     return logs;
 }

@@ -15,8 +15,8 @@
  * such present logs, either is right. But one may be a copy from its broker's last run, which
  * nothing marks as old, and a stale tail usually has the earlier epoch.
  *
- * A log that has missed a mirror's rewind is no candidate, if another has followed that rewind and
- * reaches its cut. The source supplies the rest. That ends with a promotion.
+ * A log that has missed a mirror's rewind is no candidate, if another has followed that rewind or a
+ * later one, and reaches its cut. The source supplies the rest. That ends with a promotion.
  *
  *   (1) If the replica that was in sync last lost nothing, the result has all committed records.
  *   (2) If it has lost its end, the result has at least its remaining committed records.

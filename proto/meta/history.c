@@ -245,13 +245,35 @@ int64_t history_common_end(const struct histories *partition, const struct log_h
     return history_compare(partition, &(struct histories){1, {*log}}).common_end;
 }
 
+static bool has_history(const struct histories *h, const struct log_history *x)
+{
+    for (uint32_t i = 0; i < count_of(h); i++) {
+        if (is_same(&h->list[i], x)) return true;
+    }
+    return false;
+}
+
+int64_t history_missed_cut(const struct histories *partition, const struct histories *log)
+{
+    int64_t cut = INT64_MAX;
+    for (uint32_t i = count_of(partition); i-- > 0;) {
+        const struct log_history *x = &partition->list[i];
+        if (has_history(log, x)) return cut;
+
+        bool may_be_rewind =
+            x->cause == HISTORY_REWIND || x->cause == HISTORY_RECOPY || x->cause == HISTORY_MERGED;
+        if (may_be_rewind && x->fork_offset < cut) cut = x->fork_offset;
+    }
+    return 0;
+}
+
 /* ---- Between a mirror and its source. ---- */
 
 /* Returns how far the link of one side reaches into the current history of the other; -1: there is
  * no link. Only an ID matches: is_same() would take any two creations for one. */
 static int64_t linked_end(struct history_link link, const struct histories *other)
 {
-    if (link.id == 0) return -1;
+    if (link.id == 0 || link.id == HISTORY_UNNAMED) return -1;
 
     int64_t end = link.end;
     for (uint32_t i = count_of(other); i-- > 0;) {

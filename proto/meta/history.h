@@ -88,6 +88,10 @@ struct history_match history_compare(const struct histories *a, const struct his
 /* Returns the common end for a log of which only the last history is known. */
 int64_t history_common_end(const struct histories *partition, const struct log_history *log);
 
+/* Returns the lowest cut of the mirror's rewinds that the log has not followed; INT64_MAX: none.
+ * Its offsets from there on are given up, whatever their epochs are. */
+int64_t history_missed_cut(const struct histories *partition, const struct histories *log);
+
 /* Returns the histories of a log. `recorded` is what its directory states, and may be empty.
  * last_epoch is that of its last record, or -1; leader_epoch is the partition's. */
 struct histories history_of_log(const struct histories *partition, int32_t leader_epoch,
@@ -116,6 +120,9 @@ int64_t history_kept_end(const struct histories *h, int32_t leader_epoch);
 const char *history_cause_name(int32_t cause); /* "unknown" for that of a later release. */
 
 /* ---- Between a mirror and its source. Each cluster has its own histories. ---- */
+
+/* The ID in a link to a source that names no history. Only a log that has missed a cut has one. */
+#define HISTORY_UNNAMED UINT64_MAX
 
 /* Below `end`, the log is a prefix of the other cluster's history `id`. Zeroed: none. */
 struct history_link {

@@ -108,7 +108,8 @@ struct meta_mirror_topic {
     int64_t cut_ms;       /* The time of its last step; 0: none. */
     struct meta_mirror_log *logs; /* Also cut_count. */
     bool keeps_retention; /* Since a reversal, the source's retention has kept less than ours. */
-    bool must_not_cut;    /* A rewind stops if a cut would remove a record. The stop keeps it. */
+    /* REWINDING: it stops if a cut would remove a record. STOPPED: a rewind is unfinished. */
+    bool must_not_cut;
 };
 
 /* Return "copying", "deleted" and "the source has deleted the topic". A value that this release

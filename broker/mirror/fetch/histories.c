@@ -39,6 +39,9 @@ int64_t histories_agreed_end(const struct mirror_fetch *f)
 {
     const struct partition *p = f->partition;
     const struct meta_topic *topic = meta_topic_by_id(p->host->image, p->key.topic_id);
+    /* Such a link proves nothing to a rewind. It only tells that the log has missed a cut. */
+    if (p->mirror.copied.id == HISTORY_UNNAMED && !fetch_is_rewinding(f))
+        return p->mirror.copied.end;
     if (histories_source_id(f) == 0 || topic == NULL) return -1;
 
     struct history_side own = meta_history_side(p->host->image, topic, p->key.partition);

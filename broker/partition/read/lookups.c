@@ -9,6 +9,7 @@
 #include "broker/partition/steps/waiters.h"
 #include "broker/partition/storage/holes.h"
 #include "broker/partition/storage/mover.h"
+#include "broker/partition/storage/recorded_history.h"
 #include "broker/partition/storage/retention.h"
 #include "common/base/check.h"
 #include "proto/kafka/kafka_errors.h"
@@ -314,9 +315,10 @@ void partition_log_size(struct partition *p, struct op *op)
     op->log_size.end = journal_written(p->journal);
     op->log_size.high_watermark = r->high_watermark;
     if (r->leader == META_NOBODY) {
-        op->log_size.epochs = calloc(LOG_EPOCHS_MAX, sizeof *op->log_size.epochs);
-        CHECK(op->log_size.epochs != NULL);
-        op->log_size.epoch_count = partition_last_epochs(p, op->log_size.epochs);
+        struct candidate_log *log = op->log_size.candidate = calloc(1, sizeof *log);
+        CHECK(log != NULL);
+        log->epoch_count = partition_last_epochs(p, log->epochs);
+        if (recorded_history_of(p) != NULL) log->histories = *recorded_history_of(p);
     }
     op_finish(p->host, op, KAFKA_NONE);
 }

@@ -2,6 +2,7 @@
 
 #include "common/base/canary.h"
 #include "common/base/check.h"
+#include "common/base/min_max.h"
 #include "controller/decide/mirrors/forks.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
@@ -215,10 +216,25 @@ static bool is_compacted(const struct meta_image *image, const struct meta_topic
     return strstr(policy.text, "compact") != NULL;
 }
 
+/* The election of a log that has missed the committed cut drops that fork from the histories. */
+static bool has_lost_fork(const struct meta_topic *topic, int32_t number)
+{
+    if (meta_mirror_rewind_offset(topic, number) < 0) return false;
+
+    const struct histories all = meta_histories(&topic->partitions[number]);
+    for (const struct log_history *x = all.list; x < all.list + all.count; x++) {
+        if (x->cause == HISTORY_REWIND && x->first_epoch >= topic->mirror->logs[number].cut_epoch)
+            return false;
+    }
+    return true;
+}
+
 bool mirror_rewind_is_recopy(const struct meta_image *image, const struct meta_topic *topic,
                              const struct alter_mirror_partition *p)
 {
-    if (p->offset != MIRROR_REWIND_DONE || stays_uncut(topic, p)) return false;
+    if (p->offset != MIRROR_REWIND_DONE) return false;
+    if (has_lost_fork(topic, p->partition)) return true;
+    if (stays_uncut(topic, p)) return false;
 
     /* The leader may have lowered its log start offset, which no fetch does for a follower. */
     return p->report == MIRROR_REPORT_EMPTIED || topic->mirror->logs[p->partition].is_recopying ||
@@ -259,6 +275,10 @@ struct meta_mirror_log mirror_log_after_rewind(const struct meta_image *image,
         bool has_cut = p->offset >= 0 || topic->mirror->rewind_offsets[p->partition] >= 0;
         if (has_cut && !log.is_recopying) log.cut_epoch = mirror_next_epoch(state, 0);
         if (p->offset >= 0 && stays_uncut(topic, p)) log.cut_epoch = log.began_epoch;
+        /* The leader has compared the log with the source's, so an earlier cut is settled. */
+        bool is_compared = p->offset >= 0 && !log.is_recopying &&
+                           topic->mirror->rewind_offsets[p->partition] == MIRROR_REWIND_UNKNOWN;
+        if (is_compared && log.copied.id == HISTORY_UNNAMED) log.copied = (struct history_link){0};
         if (p->offset >= 0) link_at_cut(&log, state, p);
     }
     if (p->offset == MIRROR_REWIND_DONE) {
@@ -285,14 +305,25 @@ void mirror_log_on_election(const struct meta_image *image, const struct meta_to
 {
     if (!meta_topic_is_mirrored(topic) || number >= topic->mirror->cut_count) return;
 
-    const struct histories all = meta_histories(&topic->partitions[number]);
-    bool has_missed = history_compare(&all, &chosen->histories).comparable_end == 0;
-    if (!has_missed || chosen->epoch < 0 || !is_compacted(image, topic)) return;
-
     struct meta_mirror_log log = topic->mirror->logs[number];
-    log.is_unproved = true;
+    const struct histories all = meta_histories(&topic->partitions[number]);
+    /* history.h, invariant 4. The topic's settings do not tell whether the source compacts. */
+    bool lacks_proof =
+        chosen->epoch >= 0 && history_compare(&all, &chosen->histories).comparable_end == 0;
+
+    /* This side has no cut for a new copy. The leader makes a cut that is still committed. */
+    const struct history_side side = meta_history_side(image, topic, (int32_t)number);
+    int64_t missed = history_missed_cut(&side.list, &chosen->histories);
+    int64_t cut = meta_mirror_rewind_offset(topic, (int32_t)number);
+    int64_t end = cut >= 0 ? lower(cut, chosen->end) : chosen->end;
+    /* The fork of the election lowers a link that exists. */
+    bool needs_link = mirror_has_links(image) && missed < end && log.copied.id == 0;
+    if (!lacks_proof && !needs_link) return;
+
+    log.is_unproved |= lacks_proof;
+    if (needs_link) log.copied = (struct history_link){HISTORY_UNNAMED, missed};
     log.version++;
-    mirror_log_write(topic, number, meta_mirror_rewind_offset(topic, (int32_t)number), &log, d);
+    mirror_log_write(topic, number, cut, &log, d);
 }
 
 /* ---- Promotions ---- */

@@ -29,8 +29,9 @@ struct meta_mirror_log mirror_log_after_rewind(const struct meta_image *image,
 bool mirror_rewind_is_recopy(const struct meta_image *image, const struct meta_topic *topic,
                              const struct alter_mirror_partition *p);
 
-/* For an election from outside the ISR and the ELR. The proof of a new copy does not hold for a
- * compacted log that has missed it, so such a log becomes unproved. */
+/* For an election from outside the ISR and the ELR. It records what the log has missed, because the
+ * partition then takes the log's histories, and forgets those rewinds. After a missed new copy, the
+ * log is unproved. After a missed cut, it has a link that ends there or lower. */
 void mirror_log_on_election(const struct meta_image *image, const struct meta_topic *topic,
                             uint32_t number, const struct candidate_log *chosen,
                             struct decision *d);

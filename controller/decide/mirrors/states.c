@@ -119,7 +119,7 @@ static struct refusal check_rewound(const struct mirror_change *c, const struct 
 {
     const struct meta_mirror_topic *m = topic->mirror;
     bool was_rewinding = m->stop == MIRROR_STOP_RECOVERED && m->message[0] != '\0';
-    /* A rewind that was not allowed to cut has left records that the source may lack. */
+    /* Any other stop of a rewind sets must_not_cut. */
     if (!was_rewinding && !m->must_not_cut) return GRANTED;
     return REFUSE(c->d, KAFKA_INVALID_REQUEST,
                   "topic %s has stopped during a rewind; `jackdaw mirror resume %s %s --rewind` "
@@ -396,6 +396,7 @@ static struct refusal stop_topic(const struct mirror_change *c, uint32_t index)
     struct meta_record *r = set_state(topic, MIRROR_STOPPED, c->d);
     r->mirror_topic.stop = q->stop;
     r->mirror_topic.message = message;
+    r->mirror_topic.must_not_cut |= topic->mirror->state == MIRROR_REWINDING;
     decision_cause(c->d, "mirror %s: topic %s stopped: %s%s%.*s", c->mirror->name, topic->name,
                    meta_mirror_stop_text(q->stop), message.size > 0 ? ": " : "",
                    SLICE_TEXT(message));

@@ -81,7 +81,8 @@
     F(T, I32, id,           0, ANY, 0)                        \
     F(T, I32, leader_epoch, 0, ANY, 0)
 
-/* The tags from 10011 to 10014 are for best_log(). Only a partition without a leader has them. */
+/* The tags from 10011 to 10016 are for best_log(). Only a partition without a leader has them.
+ * `histories` are the partition's and `log_histories` the replica's, from history_format(). */
 #define DESCRIBE_LOG_DIRS_RESPONSE_PARTITION(T, F, A, P, S, N) \
     F(T, I32,  partition_index, 0, ANY, 0)                     \
     F(T, I64,  partition_size,  0, ANY, 0)                     \
@@ -98,6 +99,8 @@
     A(T, describe_log_dirs_response_epoch,    epochs,    4, ANY, TAG(10012)) \
     A(T, describe_log_dirs_response_isr_exit, isr_exits, 4, ANY, TAG(10013)) \
     F(T, I32,  eligible_exits,  4, ANY, 0, TAG(10014))        \
+    F(T, BYTES, histories,      4, ANY, 0, TAG(10015))        \
+    F(T, BYTES, log_histories,  4, ANY, 0, TAG(10016))        \
     F(T, I64,  hole_from,       4, ANY, 0, TAG(10120))        \
     F(T, I64,  hole_end,        4, ANY, 0, TAG(10121))
 

@@ -5,6 +5,7 @@
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/storage/executor.h"
 #include "broker/partition/write/produce.h"
+#include "controller/quorum/quorum.h"
 #include "proto/kafka/kafka_errors.h"
 #include "tests/sim/command/command.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
@@ -76,10 +77,25 @@ static void write_at_source(void)
     writer_close(&bytes);
 }
 
-/* After a failover, both clusters have their own records from CUT on. */
-static void open_diverged(void)
+/* It then names no history, like Kafka. No request can lower the level. */
+static void lower_level_of_source(void)
 {
-    struct cluster_options o = upload_rig_options(2), other = cluster_rig_options(1, 1);
+    struct controller *c = source.controllers[0].controller;
+    struct decision d = decision_begin(c, 4096);
+    struct meta_record *record = decision_add(&d, META_FEATURE);
+    record->feature.name = slice_of_text(META_FEATURE_METADATA);
+    record->feature.level = META_LEVEL_HISTORY - 1;
+    uint64_t index;
+    decision_cause(&d, "a test");
+    cr_assert_eq(quorum_propose(c, &d, &index), 0);
+    decision_close(&d);
+    sim_node_wake(source.controllers[0].node);
+}
+
+/* After a failover, the old side has its own records from CUT on. */
+static void open_promoted(uint32_t broker_count, bool has_ids)
+{
+    struct cluster_options o = upload_rig_options(broker_count), other = cluster_rig_options(1, 1);
     o.world.verbose = getenv("VERBOSE") != NULL;
     upload_rig_open(&rig, &o, 1);
     upload_rig_fill(&rig, 0, CUT);
@@ -87,10 +103,27 @@ static void open_diverged(void)
     cluster_open_in(&source, &other, own->sim);
     cluster_start_all(&source);
     run(&source, "health --wait 30");
+    if (!has_ids) lower_level_of_source();
     run(&source, "mirror create m --from broker-1:9092 --set mirror.replication.factor=1 --wait");
     run(&source, "mirror promote m");
     upload_rig_fill(&rig, 0, OLD_END - CUT);
+}
+
+/* So has the new side. */
+static void open_with(bool has_ids)
+{
+    open_promoted(2, has_ids);
     for (int i = CUT; i < NEW_END; i++) write_at_source();
+}
+
+static void open_diverged(void)
+{
+    open_with(true);
+}
+
+static void open_without_ids(void)
+{
+    open_with(false);
 }
 
 static void close_all(void)
@@ -100,6 +133,7 @@ static void close_all(void)
 }
 
 TestSuite(rewind_commands, .init = open_diverged, .fini = close_all);
+TestSuite(rewind_without_ids, .init = open_without_ids, .fini = close_all);
 
 /* A log that begins again at the leader's start has no epoch that the source could refuse. */
 static void replace_disk(void)
@@ -168,7 +202,25 @@ Test(rewind_commands, nor_does_one_that_retention_has_emptied)
     expect_stop_and_rewind();
 }
 
-Test(rewind_commands, it_continues_if_those_records_are_trimmed_too)
+Test(rewind_without_ids, an_empty_log_without_an_epoch_does_not_skip_the_records_of_the_source)
+{
+    run(own, "topics trim data-0 --before-offset 10");
+    replace_disk();
+    expect_stop_and_rewind();
+}
+
+Test(rewind_without_ids, nor_does_it_after_a_resume_without_a_rewind)
+{
+    executor_raise_start(replica(own, 1), OLD_END, PROOF_REQUESTED);
+    replace_disk();
+    miss_rewind();
+    elect_broker_2();
+    (void)command_run(own, "mirror resume back data");
+    cluster_rig_run_ms(&rig, 20000);
+    cr_expect(topic(own)->mirror->stop == MIRROR_STOP_TRUNCATED && has_log(2, OLD_END, OLD_END));
+}
+
+static void expect_copy_after_trims(void)
 {
     run(own, "topics trim data-0 --before-offset 10");
     replace_disk();
@@ -178,6 +230,17 @@ Test(rewind_commands, it_continues_if_those_records_are_trimmed_too)
     run(own, "topics trim data-0 --before-offset 12");
     elect_broker_2();
     cr_expect(topic(own)->mirror->state == MIRROR_COPYING && has_log(2, 12, NEW_END));
+}
+
+Test(rewind_commands, it_continues_if_those_records_are_trimmed_too)
+{
+    expect_copy_after_trims();
+}
+
+Test(rewind_without_ids, it_continues_if_those_records_are_trimmed_too)
+{
+    expect_copy_after_trims();
+    cr_expect_eq(topic(own)->mirror->logs[0].copied.id, 0);
 }
 
 /* The link reaches that start, which cannot decrease. */
@@ -203,4 +266,25 @@ Test(rewind_commands, so_it_does_below_the_start_of_a_copy)
     run(&source, "configs set topic data cleanup.policy=compact,delete");
     expect_copy_from_start_of_objects(
         "remote.upload.interval.ms=200 cleanup.policy=compact,delete");
+}
+
+/* The source has written nothing, so broker 2 seems to continue the log of broker 3. */
+Test(rewind_plan, it_names_the_log_that_the_controller_elects, .fini = close_all)
+{
+    open_promoted(3, true);
+    kill_broker(2);
+    run(own, "mirror create back --from b.broker-1:9092 --reverse --yes --accept-missing");
+    WAIT(topic(own)->mirror->state == MIRROR_COPYING);
+    cluster_rig_run_ms(&rig, 10000);
+    cr_assert(has_log(3, 0, CUT));
+    kill_broker(3);
+    kill_broker(1);
+    start_broker(2);
+    start_broker(3);
+
+    json_t *rows = command_json(command_run(own, "partitions recover data-0 --json"));
+    json_int_t planned = json_integer_value(json_object_get(json_array_get(rows, 0), "would_lead"));
+    run(own, "partitions recover data-0 --yes");
+    cr_expect_eq(topic(own)->partitions[0].leader, 3);
+    cr_expect_eq(planned, 3);
 }

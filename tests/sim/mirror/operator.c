@@ -215,9 +215,19 @@ static bool has_refused_cut(const struct meta_topic *t)
     return is_stopped(t) && t->mirror->stop == MIRROR_STOP_TRUNCATED && t->mirror->must_not_cut;
 }
 
+static bool is_deleted_in_rewind(const struct meta_topic *t)
+{
+    return is_stopped(t) && t->mirror->stop == MIRROR_STOP_DELETED && t->mirror->must_not_cut;
+}
+
 bool operator_resume(struct client *c)
 {
     struct operator_client *o = operator_of(c);
+    /* This fails unless the source has undeleted them. */
+    select_topics(o, is_deleted_in_rewind);
+    if (o->names.count > 0)
+        (void)run(o, NULL, CONFIRM, "mirror resume " OPERATOR_MIRROR "%s --rewind" TIMEOUT,
+                  o->names.text);
     select_topics(o, has_refused_cut);
     if (o->names.count > 0) {
         return run(o, NULL, CONFIRM, "mirror resume " OPERATOR_MIRROR "%s --rewind" TIMEOUT,

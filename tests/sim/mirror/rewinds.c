@@ -123,7 +123,7 @@ static bool is_forgotten(struct history_link link, const struct histories *other
     for (uint32_t i = 0; i < other->count; i++) {
         if (other->list[i].id == link.id) return false;
     }
-    return link.id != 0 && other->count == HISTORIES_MAX;
+    return link.id != 0 && link.id != HISTORY_UNNAMED && other->count == HISTORIES_MAX;
 }
 
 bool rewinds_has_forgotten_link(const struct mirror_history *m, uint32_t part, bool is_rewind)

@@ -181,6 +181,95 @@ Test(histories, the_proof_of_a_new_copy_does_not_hold_for_a_log_that_has_missed_
     cr_expect(meta_mirror_log_of(topic("a"), 0)->is_unproved);
 }
 
+Test(histories, nor_does_it_if_only_the_source_compacts)
+{
+    const struct histories before = meta_histories(fixture_partition(f, "a", 0));
+    fixture_config(f, 2, "a", "cleanup.policy", "delete");
+    copy_again_without_broker_3();
+    elect_broker_3(&before);
+    cr_expect(meta_mirror_log_of(topic("a"), 0)->is_unproved);
+}
+
+Test(histories, a_missed_new_copy_is_no_cut_for_a_source_without_ids)
+{
+    const struct histories before = meta_histories(fixture_partition(f, "a", 0));
+    copy_again_without_broker_3();
+    elect_broker_3(&before);
+    cr_expect(has_link(0, 0, 0));
+}
+
+/* The leader may have copied the records below the cut again, too. */
+Test(histories, a_log_that_ends_at_the_cut_has_missed_only_the_proof)
+{
+    const struct histories before = meta_histories(fixture_partition(f, "a", 0));
+    fixture_fence(f, 3);
+    cr_assert(TOPIC(MIRROR_REWIND, "a") == 0 && rewind_to(0, 90) == 0);
+    cr_assert_eq(rewind_to(0, MIRROR_REWIND_DONE), 0);
+    elect_broker_3(&before);
+    cr_expect(has_link(0, 0, 0) && meta_mirror_log_of(topic("a"), 0)->is_unproved);
+}
+
+Test(histories, a_missed_cut_holds_until_a_leader_has_compared_the_log_with_the_source)
+{
+    const struct histories before = meta_histories(fixture_partition(f, "a", 0));
+    fixture_fence(f, 3);
+    cr_assert(TOPIC(MIRROR_REWIND, "a") == 0 && rewind_to(0, 50) == 0 && rewind_to(1, 0) == 0);
+    cr_assert(rewind_to(0, MIRROR_REWIND_DONE) == 0 && rewind_to(1, MIRROR_REWIND_DONE) == 0);
+    elect_broker_3(&before);
+    const struct history_link *link = &meta_mirror_log_of(topic("a"), 0)->copied;
+    cr_assert(link->id == HISTORY_UNNAMED && link->end <= 50);
+    cr_assert(TOPIC(MIRROR_REWIND, "a") == 0 && rewind_to(0, 70) == 0);
+    cr_expect(has_link(0, 0, 0));
+}
+
+Test(histories, a_cut_that_is_still_committed_is_not_missed)
+{
+    const struct histories before = meta_histories(fixture_partition(f, "a", 0));
+    fixture_fence(f, 3);
+    cr_assert(TOPIC(MIRROR_REWIND, "a") == 0 && rewind_to(0, 50) == 0);
+    elect_broker_3(&before);
+    cr_expect(has_link(0, 0, 0) && meta_mirror_rewind_offset(topic("a"), 0) == 50);
+}
+
+/* Returns the histories of the replicas that miss the rewind of a-0. */
+static struct histories rewind_with_election(bool elects_follower)
+{
+    const struct histories before = meta_histories(fixture_partition(f, "a", 0));
+    fixture_config(f, 2, "a", "cleanup.policy", "delete");
+    fixture_fence(f, 3);
+    cr_assert(TOPIC(MIRROR_REWIND, "a") == 0 && rewind_to(0, 50) == 0);
+    const struct histories after = meta_histories(fixture_partition(f, "a", 0));
+    elect_broker_3(elects_follower ? &after : &before);
+    cr_assert_eq(rewind_to(0, MIRROR_REWIND_DONE), 0);
+    return before;
+}
+
+Test(histories, an_election_during_a_rewind_does_not_hide_the_cut_from_other_replicas)
+{
+    const struct histories before = rewind_with_election(false);
+    const struct histories all = meta_histories(fixture_partition(f, "a", 0));
+    cr_expect_leq(history_compare(&all, &before).comparable_end, 50);
+    cr_expect_eq(history_missed_cut(&all, &before), 50);
+}
+
+Test(histories, one_that_keeps_the_fork_of_the_rewind_needs_no_other)
+{
+    (void)rewind_with_election(true);
+    cr_expect_eq(fixture_partition(f, "a", 0)->history.cause, HISTORY_ELECTION);
+}
+
+Test(histories, a_rewind_that_the_deletion_of_the_source_has_stopped_must_be_repeated)
+{
+    fixture_config(f, 2, "a", "min.insync.replicas", "3");
+    fixture_fence(f, 3);
+    cr_assert(TOPIC(MIRROR_REWIND, "a") == 0 && rewind_to(0, 50) == 0);
+    cr_assert_eq(TOPIC(MIRROR_STOP, "a", .stop = MIRROR_STOP_DELETED), 0);
+    cr_assert(id_set_has(&fixture_partition(f, "a", 0)->elr, 3), "it would lead with its tail");
+    cr_assert_eq(TOPIC(MIRROR_RESUME, "a"), KAFKA_INVALID_REQUEST);
+    cr_expect_not_null(strstr(message, "`jackdaw mirror resume m a --rewind`"), "%s", message);
+    cr_expect(TOPIC(MIRROR_REWIND, "a") == 0 && !topic("a")->mirror->must_not_cut);
+}
+
 Test(histories, the_proof_of_a_new_copy_holds_for_a_log_that_has_followed_it)
 {
     copy_again_without_broker_3();

@@ -272,3 +272,17 @@ Test(best_log, records_that_a_rewind_has_given_up_do_not_replace_a_log_that_has_
         cr_expect_eq(best_log(&p, logs, 1)->broker, 1);
     }
 }
+
+Test(best_log, nor_do_those_that_an_earlier_rewind_has_given_up)
+{
+    const struct histories all = {
+        3, {{.id = 1}, {2, 2, 7, HISTORY_REWIND}, {3, 6, 8, HISTORY_REWIND}}};
+    struct histories ancestors;
+    struct meta_partition p = leaderless(&all, 9, &ancestors);
+    p.isr_exits[p.isr_exit_count++] = (struct isr_exit){1, 6};
+    p.isr_exits[p.isr_exit_count++] = (struct isr_exit){2, 8};
+    struct candidate_log logs[] = {log_of(1, "11555|"), log_of(2, "112222|")};
+    logs[0].histories = (struct histories){1, {all.list[0]}};
+    logs[1].histories = all;
+    cr_expect_eq(best_log(&p, logs, 2)->broker, 2);
+}
