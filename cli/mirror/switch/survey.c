@@ -100,7 +100,21 @@ static void add_row(struct survey *v, const struct sides *s, const char *name,
 {
     struct switch_choice next = switch_next(&state);
     *POOL_ADD(s->command->pool, v->topics) = (struct switched_topic){name, state, next};
-    if (next.step < v->step) v->step = next.step;
+}
+
+/* A refusal stops all topics. But one of a topic without a fence must not keep the others from
+ * accepting writes again, so it comes after a cancellation. */
+static enum switch_step choose_step(const struct survey *v)
+{
+    enum switch_step lowest = STEP_DONE;
+    bool refuses = false;
+    EACH (t, v->topics) {
+        if (t->next.step == STEP_REFUSE && t->state.to != SIDE_FENCED)
+            refuses = true;
+        else if (t->next.step < lowest)
+            lowest = t->next.step;
+    }
+    return refuses && lowest != STEP_LIFT ? STEP_REFUSE : lowest;
 }
 
 /* A topic that only one cluster has needs no step: the way back copies it, or names it. */
@@ -227,5 +241,6 @@ int survey_read(struct survey *v, struct sides *s, bool is_prepared)
                                 ? ". If one has other addresses of that cluster, add --name"
                                 : "");
     add_topics(v, s, is_prepared);
+    v->step = choose_step(v);
     return EXIT_OK;
 }

@@ -20,7 +20,7 @@ struct survey {
         struct switched_topic *items; /* At least one. */
         size_t count;
     } topics;
-    enum switch_step step; /* The lowest of all. */
+    enum switch_step step; /* The lowest of all, but a cancellation may precede a refusal. */
     int32_t leader_epoch;  /* The highest of these topics. */
 };
 

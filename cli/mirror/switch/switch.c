@@ -98,20 +98,29 @@ static void warn_of_earlier(struct switching *x)
 
 /* ---- The steps. ---- */
 
+static const char *name_option(const struct mirror_command *c)
+{
+    return c->name != NULL ? pool_format(c->pool, " --name %s", c->name) : "";
+}
+
 /* After a failure, a mere repeat would fail in the same way. */
 static const char *state_text(const struct switching *x, bool has_failed)
 {
     const char *repeat =
         has_failed ? "remove the cause above and repeat the command" : "repeat the command";
-    struct pool *pool = x->sides.command->pool;
-    if (x->follows) return "TO accepts writes, and FROM follows it, but its copy may be incomplete";
+    const struct sides *s = &x->sides;
+    struct pool *pool = s->command->pool;
+    if (x->follows)
+        return sides_text(s,
+                          "TO accepts writes, and FROM follows it, but its copy may be incomplete");
     if (x->is_promoted)
-        return pool_format(pool, "TO accepts writes, but FROM does not follow it yet; %s", repeat);
+        return pool_format(pool, "%s accepts writes, but %s does not follow it yet; %s", s->to.name,
+                           s->from.name, repeat);
     if (x->has_fence)
         return pool_format(pool,
-                           "FROM may refuse writes; %s, or cancel the switch with `jackdaw mirror "
-                           "switch TO FROM`",
-                           repeat);
+                           "%s may refuse writes; %s, or cancel the switch with `jackdaw mirror "
+                           "switch %s %s%s`",
+                           s->from.name, repeat, s->to.name, s->from.name, name_option(s->command));
     return NULL;
 }
 
@@ -122,7 +131,7 @@ static void note_state(struct switching *x)
     x->follows = x->survey.step == STEP_WAIT;
     EACH (t, x->survey.topics) x->has_fence |= t->state.from == SIDE_FENCED;
     const char *text = state_text(x, false);
-    interrupt_note(sides_text(&x->sides, text != NULL ? text : "repeat the command to switch"));
+    interrupt_note(text != NULL ? text : "repeat the command to switch");
 }
 
 static int run_step(struct switching *x)
@@ -140,7 +149,9 @@ static int run_step(struct switching *x)
         const json_t *result = json_array_get(c->steps, json_array_size(c->steps) - 1);
         x->follows = json_object_get(result, "round") != NULL;
     }
-    if (status != EXIT_OK || step != STEP_PROMOTE || c->dry_run) return status;
+    if (status != EXIT_OK || c->dry_run) return status;
+    if (step == STEP_LIFT) control_say(c, "%s accepts writes again", x->sides.to.name);
+    if (step != STEP_PROMOTE) return EXIT_OK;
 
     x->is_promoted = true;
     control_say(c, "%s accepts writes; move the clients", x->sides.to.name);
@@ -179,7 +190,6 @@ static void say_end(const struct switching *x, int status)
 {
     const struct sides *s = &x->sides;
     const struct mirror_command *c = s->command;
-    const char *name = c->name != NULL ? pool_format(c->pool, " --name %s", c->name) : "";
     bool has_failed_over =
         c->fails_over &&
         (status == EXIT_OK || json_object_get(json_array_get(c->steps, 0), "topics") != NULL);
@@ -187,11 +197,11 @@ static void say_end(const struct switching *x, int status)
         control_say(c, "dry run: nothing was changed");
     else if (has_failed_over)
         control_say(c, "when %s is back, `jackdaw mirror switch %s %s%s` lets it follow %s",
-                    s->from.name, s->from.name, s->to.name, name, s->to.name);
+                    s->from.name, s->from.name, s->to.name, name_option(c), s->to.name);
     else if (status == EXIT_OK)
         control_say(c, "%s", sides_text(s, "TO accepts writes, and FROM mirrors it"));
     else if (state_text(x, true) != NULL)
-        command_fail(c, "%s", sides_text(s, state_text(x, true)));
+        command_fail(c, "%s", state_text(x, true));
 }
 
 static int check_operands(const char *from, const char *to)

@@ -63,7 +63,8 @@ static struct switch_choice next_while_fenced(const struct switch_state *s)
     if (is_mirrored(s->from)) return take(STEP_LIFT);
     if (s->from == SIDE_WRITABLE)
         return refuse("a switch to FROM has already made it writable there; finish that with "
-                      "`jackdaw mirror switch TO FROM`, and then repeat this command");
+                      "`jackdaw mirror switch TO FROM`, and then repeat this command. If FROM has "
+                      "instead lost its mirror, --failover --force lets TO accept writes");
     return refuse("both clusters have fenced it; `jackdaw mirror switch FROM TO --failover "
                   "--force` lets TO accept writes");
 }

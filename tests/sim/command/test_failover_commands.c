@@ -1,7 +1,9 @@
-/* A refused `mirror failover` names the sign that the source runs. */
+/* A refused `mirror failover` names the sign that the source runs, and a switch is cancelled. */
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "proto/config/key_names.h"
+#include "proto/config/topic_configs.h"
 #include "tests/sim/command/command.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
 
@@ -64,4 +66,31 @@ Test(failover_commands, so_does_a_response_to_a_leader_if_the_probing_broker_has
     EXPECT(1, "mirror failover m -b b.broker-%d:9092", prober);
     SAYS("the source still answers (a leader here has just had a response from it)");
     cr_expect(meta_topic_is_mirrored(copy()));
+}
+
+static bool is_fenced(void)
+{
+    return meta_config_find(controller_image(cluster_active(&target)), CONFIG_RESOURCE_TOPIC,
+                            "data", TOPIC_FENCED_BY) != NULL;
+}
+
+Test(failover_commands, a_topic_that_cannot_be_switched_does_not_prevent_a_cancellation)
+{
+    EXPECT(0, "topics create other --replication-factor 1 -b broker-1:9092");
+    EXPECT(0, "mirror sync m");
+    EXPECT(0, "mirror promote m");
+    EXPECT(0, "mirror create back --reverse --from b.broker-1:9092 --topics data --yes --wait "
+              "--set mirror.replication.factor=1 -b broker-1:9092");
+    for (uint64_t ms = 1; !is_fenced(); ms += 2) {
+        command_kill_next(ms);
+        EXPECT(COMMAND_KILLED, "mirror switch b.broker-1:9092 broker-1:9092 --name back "
+                               "--set mirror.replication.factor=2");
+        cr_assert(sim_run_for_ms(target.sim, 100));
+    }
+
+    EXPECT(1, "mirror switch broker-1:9092 b.broker-1:9092");
+    SAYS("other: the patterns of the way back do not select it");
+    cr_assert_not(is_fenced());
+    cr_expect_not_null(strstr(last.out, "b.broker-1:9092 accepts writes again"), "%s", last.out);
+    EXPECT(0, "mirror switch broker-1:9092 b.broker-1:9092 --name back");
 }

@@ -484,7 +484,8 @@ void standby_on_retired(struct standby *s, const struct run *r)
 
 const char *standby_step(struct standby *s)
 {
-    if (s->stage == STANDBY_ALONE || s->stage == STANDBY_NONE) return NULL;
+    if (s->stage == STANDBY_ALONE) return NULL;
+    if (s->stage == STANDBY_NONE) return switch_lift_orphans(s);
     if (now_us(s) < s->due_us) return s->waits_for;
     if (s->stage == STANDBY_PROMOTED) standby_begin_reversal(s, s->source);
     if (s->stage == STANDBY_REVERSING) return reverse(s);
@@ -493,7 +494,7 @@ const char *standby_step(struct standby *s)
     /* Older metadata may lack the mirror. */
     if (mirror_of(s) == NULL) {
         s->stage = STANDBY_NONE;
-        return NULL;
+        return switch_lift_orphans(s);
     }
     if (mirror_of(s)->is_promoted) return on_promoted(s);
     if (s->stage == STANDBY_FAILING_OVER) return fail_over(s);

@@ -81,6 +81,9 @@ int64_t standby_end_of(struct run *r, const char *topic, uint32_t number);
 void switch_begin(struct standby *s, bool cancels);
 /* In STANDBY_SWITCHING, for standby_step(). */
 const char *switch_step(struct standby *s);
+/* In STANDBY_NONE: older metadata may have a fence, or lack the mirror that a fence was set for.
+ * Returns NULL if there is no fence. */
+const char *switch_lift_orphans(struct standby *s);
 /* Returns whether a permanent topic has the fence of a switch. */
 bool switch_has_fence(const struct run *r);
 

@@ -89,6 +89,18 @@ static void go_on(struct standby *s)
     if (s->switching.is_undisturbed) check_promoted(s);
 }
 
+const char *switch_lift_orphans(struct standby *s)
+{
+    struct run *const runs[] = {s->source, s->own};
+    for (size_t i = 0; i < 2; i++) {
+        if ((runs[i] == s->source && s->is_source_retired) || !switch_has_fence(runs[i])) continue;
+        if (sim_now_us(s->own->cluster.sim) >= s->due_us)
+            (void)run_switch(s, runs[1 - i], runs[i], " --failover --force");
+        return s->waits_for;
+    }
+    return NULL;
+}
+
 void switch_begin(struct standby *s, bool cancels)
 {
     CHECK(s->stage == STANDBY_COPYING);
