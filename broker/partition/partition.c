@@ -516,6 +516,7 @@ void partition_on_checkpointed(struct partition *p)
 {
     if (checkpoint_state_end_write(&p->checkpoint)) {
         executor_remove_segments(p);
+        if (partition_is_rewinding(p)) partition_mark_changed(p); /* mirrored_lasting_start() */
     } else {
         partition_remove_files(p);
     }

@@ -14,6 +14,7 @@
 #include "broker/partition/storage/retention.h"
 #include "broker/partition/storage/space.h"
 #include "broker/partition/write/last_batch.h"
+#include "broker/partition/write/mirrored.h"
 #include "common/base/check.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
@@ -39,7 +40,7 @@ struct partition_position partition_position(const struct partition *p)
     int64_t last = compared >= 0 ? compared : offset - 1;
     return (struct partition_position){
         .offset = offset,
-        .log_start = partition_log_start(p),
+        .log_start = mirrored_lasting_start(p),
         .cleaned = partition_cleaned(p),
         .watermark = nearest_offer(p),
         .last_epoch = last >= 0 ? epochs_of(epochs, last) : -1,

@@ -470,12 +470,19 @@ bool mirrored_lacks_bucket(const struct partition *p)
     return t->end > t->start && journal_start(p->journal) > t->end;
 }
 
+int64_t mirrored_lasting_start(const struct partition *p)
+{
+    int64_t start = partition_log_start(p);
+    if (!partition_is_rewinding(p) || partition_is_tiered(p)) return start;
+    return p->checkpoint.written_start < start ? p->checkpoint.written_start : start;
+}
+
 bool mirrored_has_common_start(const struct partition *p)
 {
     const struct replica *r = &p->replica;
     int64_t start = partition_log_start(p);
     if (start == 0 || partition_is_tiered(p)) return true; /* That one is in the metadata. */
-    if (!replica_has_min_isr(r)) return false;
+    if (!replica_has_min_isr(r) || mirrored_lasting_start(p) < start) return false;
 
     for (uint32_t i = 0; i < r->peer_count; i++) {
         const struct replica_peer *peer = &r->peers[i];

@@ -91,6 +91,10 @@ struct mirrored_position mirrored_position_before(const struct partition *p,
 /* Returns whether the objects end below the local start, because a leader has cut them. */
 bool mirrored_lacks_bucket(const struct partition *p);
 
+/* Returns the log start offset that a replica reports. During a rewind, that is only the one which
+ * a crash would not lower. */
+int64_t mirrored_lasting_start(const struct partition *p);
+
 /* Records below the leader's log start offset are not compared with the source's. Returns whether
  * no replica that may become the leader has any. The proposal of a rewind offset waits for that.
  * No follower with such records joins the ISR during a rewind (read/fetch.c). */

@@ -1,6 +1,7 @@
 /* What a replica reports after a crash between the cut of a rewind and its checkpoint. */
 #include <criterion/criterion.h>
 
+#include "broker/partition/steps/tier.h"
 #include "broker/partition/storage/executor.h"
 #include "tests/sim/scenarios/mirrored/three_replicas.h"
 #include "tests/sim/world/sim_files.h"
@@ -106,4 +107,52 @@ Test(rewind_crashes, so_is_one_that_ends_below_the_cut)
     crash_in_rewind(12, 12);
     sim_files_remove(node(2), CLUSTER_LOG_DIR "/data-0/00000000000000000005.log");
     cr_expect(finds_loss_at_start());
+}
+
+/* The rewind compares nothing below offset 12, while the disk of `broker` is slow. The cut is
+ * committed as soon as the leader would propose it. Then all crash, and `broker` returns first. */
+static void expect_start_after_crash(uint32_t broker)
+{
+    set_topic_key("min.insync.replicas", "3"); /* So that each broker stays eligible. */
+    copy(0, 20, 3);
+    settle_for(10 * SETTLE_MS);
+    alter(MIRROR_REWIND, 0);
+    settle_for(SETTLE_MS);
+    sim_disk_stall(node(broker), 1200000);
+    executor_raise_start(leader(), 12, PROOF_REQUESTED);
+    settle_for(1);
+    for (uint32_t ms = 0; !mirrored_has_common_start(leader()); ms++) {
+        cr_assert_lt(ms, 5000);
+        cluster_rig_run_ms(&rig, 1);
+    }
+    cr_assert_eq(leader()->replica.isr.count, BROKER_COUNT);
+    alter(MIRROR_REWIND_TO, 20);
+    const char *path = CLUSTER_LOG_DIR "/offset-checkpoint";
+    struct sim_node *archive = sim_files_archive(rig.cluster.sim);
+    cr_assert(sim_files_clone(node(broker), path, archive, "/old", SIM_COPY_CURRENT));
+    for (uint32_t i = 0; i < BROKER_COUNT; i++) sim_node_kill(node(i));
+    /* A dying process may have finished the write. */
+    cr_assert(sim_files_clone(archive, "/old", node(broker), path, SIM_COPY_CURRENT));
+    cluster_rig_run_ms(&rig, 100);
+
+    restart(broker);
+    rig.leader = broker;
+    for (int i = 0; !partition_leads(leader()); i++) {
+        cr_assert_lt(i, 600);
+        cluster_rig_run_ms(&rig, 1000);
+    }
+    for (uint32_t i = 1; i < BROKER_COUNT; i++) restart((broker + i) % BROKER_COUNT);
+    await_rewind();
+    cr_expect_eq(partition_log_start(leader()), 12, "consumers read from offset %ld",
+                 (long)partition_log_start(leader()));
+}
+
+Test(rewind_crashes, a_crash_of_a_follower_brings_back_no_uncompared_record)
+{
+    expect_start_after_crash(2);
+}
+
+Test(rewind_crashes, nor_does_one_of_the_leader)
+{
+    expect_start_after_crash(0);
 }

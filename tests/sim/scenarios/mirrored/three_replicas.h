@@ -128,15 +128,20 @@ static inline void restart(uint32_t broker)
     cluster_rig_run_ms(&rig, 4 * SETTLE_MS);
 }
 
-static inline void set_policy(const char *value)
+static inline void set_topic_key(const char *key, const char *value)
 {
-    struct incremental_alter_configs_request_config policy = {slice_of_text("cleanup.policy"),
-                                                              CONFIG_OP_SET, slice_of_text(value)};
+    struct incremental_alter_configs_request_config config = {slice_of_text(key), CONFIG_OP_SET,
+                                                              slice_of_text(value)};
     struct incremental_alter_configs_request_resource topic = {
-        CONFIG_RESOURCE_TOPIC, slice_of_text(CLUSTER_RIG_TOPIC), {&policy, 1}};
+        CONFIG_RESOURCE_TOPIC, slice_of_text(CLUSTER_RIG_TOPIC), {&config, 1}};
     struct incremental_alter_configs_request q = {.resources = {&topic, 1}};
     cluster_rig_send(&rig, KAFKA_API_INCREMENTAL_ALTER_CONFIGS, &q);
     cr_assert_eq(cluster_rig_await(&rig), KAFKA_NONE);
+}
+
+static inline void set_policy(const char *value)
+{
+    set_topic_key("cleanup.policy", value);
 }
 
 /* Only broker 2 closes its segment, so only it compacts. It keeps the offsets 11, 19 and 20. */
