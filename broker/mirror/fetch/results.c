@@ -78,7 +78,7 @@ static void on_source_end(struct mirror_fetch *f, int64_t high_watermark)
 
 /* ---- Rewinding ---- */
 
-/* The logs may agree up to `end_offset`. Without a history, the controller lowers the link. */
+/* The logs may agree up to `end_offset`. `history` is the source's (alter_mirror.h). */
 static void hold_cut(struct mirror_fetch *f, int64_t offset, int64_t end_offset, uint64_t history)
 {
     on_success(f);
@@ -119,7 +119,7 @@ void results_advance_rewind(struct mirror_fetch *f)
     if (is_idle && f->basis.rewind_offset == MIRROR_REWIND_UNKNOWN && mirrored_lacks_bucket(p) &&
         partition_access(p) == TIER_ACCESS_ALL) {
         int64_t end = p->tier.committed->end;
-        hold_cut(f, end, end, 0);
+        hold_cut(f, end, end, (uint64_t)MIRROR_HISTORY_UNASKED);
         f->gap_end = 0;
         f->proposed_source_start = end; /* It is unknown, so a reversal keeps all that is left. */
     }

@@ -245,7 +245,7 @@ bool mirror_rewind_is_recopy(const struct meta_image *image, const struct meta_t
 static void link_at_cut(struct meta_mirror_log *log, const struct meta_partition *state,
                         const struct alter_mirror_partition *p)
 {
-    if (p->history_id == 0) return;
+    if (p->history_id == 0 || p->history_id == MIRROR_HISTORY_UNASKED) return;
 
     /* The start of the objects cannot decrease, and the log has no record below it. */
     int64_t start = state->tier != NULL ? state->tier->start : 0;
@@ -275,10 +275,12 @@ struct meta_mirror_log mirror_log_after_rewind(const struct meta_image *image,
         bool has_cut = p->offset >= 0 || topic->mirror->rewind_offsets[p->partition] >= 0;
         if (has_cut && !log.is_recopying) log.cut_epoch = mirror_next_epoch(state, 0);
         if (p->offset >= 0 && stays_uncut(topic, p)) log.cut_epoch = log.began_epoch;
-        /* The leader has compared the log with the source's, so an earlier cut is settled. */
+        /* The leader has compared the log with the source's, so an earlier cut is settled. A link
+         * to an earlier source would keep an election from recording a missed cut. */
         bool is_compared = p->offset >= 0 && !log.is_recopying &&
                            topic->mirror->rewind_offsets[p->partition] == MIRROR_REWIND_UNKNOWN;
-        if (is_compared && log.copied.id == HISTORY_UNNAMED) log.copied = (struct history_link){0};
+        if (is_compared && (p->history_id == 0 || log.copied.id == HISTORY_UNNAMED))
+            log.copied = (struct history_link){0};
         if (p->offset >= 0) link_at_cut(&log, state, p);
     }
     if (p->offset == MIRROR_REWIND_DONE) {

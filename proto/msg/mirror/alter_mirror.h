@@ -9,6 +9,8 @@
 #include "proto/msg/security/create_acls.h"
 
 #define MIRROR_ITEMS_MAX 4000 /* Of the partitions or ACLs that one request changes. */
+/* The history_id of a leader that finishes its predecessor's cut without the source. */
+#define MIRROR_HISTORY_UNASKED (-1)
 
 enum mirror_action {
     /* Of administrators. */

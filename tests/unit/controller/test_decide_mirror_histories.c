@@ -222,6 +222,17 @@ Test(histories, a_missed_cut_holds_until_a_leader_has_compared_the_log_with_the_
     cr_expect(has_link(0, 0, 0));
 }
 
+Test(histories, a_cut_keeps_the_old_link_only_if_its_leader_has_not_asked_the_source)
+{
+    cr_assert(link_to(0, 77) == 0 && link_to(1, 78) == 0 && TOPIC(MIRROR_REWIND, "a") == 0);
+    cr_assert_eq(rewind_to(0, 50), 0);
+    cr_assert_eq(TOPIC(MIRROR_REWIND_TO, "a",
+                       .partitions = AT({1, epoch_of("a", 1), .offset = 50,
+                                         .history_id = MIRROR_HISTORY_UNASKED})),
+                 0);
+    cr_expect(has_link(0, 0, 0) && has_link(1, 78, 50));
+}
+
 Test(histories, a_cut_that_is_still_committed_is_not_missed)
 {
     const struct histories before = meta_histories(fixture_partition(f, "a", 0));

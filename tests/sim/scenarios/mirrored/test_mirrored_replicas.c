@@ -1,6 +1,7 @@
 /* A mirrored partition with three replicas. */
 #include <criterion/criterion.h>
 
+#include "broker/mirror/fetch/histories.h"
 #include "broker/mirror/fetch/progress.h"
 #include "broker/mirror/fetch/status.h"
 #include "broker/partition/steps/stable.h"
@@ -392,6 +393,64 @@ Test(mirrored_replicas, so_does_one_after_a_promotion_during_the_rewind)
     for (int i = 0; i < 25; i++) cluster_rig_write(&rig, 0);
     restart(1);
     expect_logs(0, 25, leader()->producers.promoted_epoch);
+}
+
+static void link_to_source(int64_t history_id)
+{
+    struct alter_mirror_partition part = {.leader_epoch = leader()->replica.leader_epoch,
+                                          .report = MIRROR_REPORT_SOURCE,
+                                          .log_version = leader()->mirror.log_version,
+                                          .history_id = history_id};
+    struct alter_mirror_topic topic = {.name = slice_of_text(CLUSTER_RIG_TOPIC),
+                                       .partitions = {&part, 1}};
+    struct alter_mirror_request q = {.timeout_ms = 1000,
+                                     .action = MIRROR_REPORT,
+                                     .name = slice_of_text("old"),
+                                     .topics = {&topic, 1}};
+    cluster_rig_send(&rig, KAFKA_API_ALTER_MIRROR, &q);
+    cr_assert_eq(cluster_rig_await(&rig), KAFKA_NONE);
+    cluster_rig_run_ms(&rig, 100);
+    cr_assert_eq(leader()->mirror.copied.id, (uint64_t)history_id);
+}
+
+/* The source has no history IDs and starts at 0. No batch can be compared. */
+static enum verdict_action verdict_at_end(void)
+{
+    struct mirror_fetch f = {.partition = leader(), .basis.state = MIRROR_COPYING};
+    return histories_verdict(&f, journal_assigned(leader()->journal), BATCH_MATCH_NONE, 0).action;
+}
+
+/* Broker 1 would continue at 20, without the source's offsets 12 to 19. */
+static void expect_stop_above_missed_cut(int64_t earlier_history_id)
+{
+    link_to_source(earlier_history_id);
+    set_topic_key("unclean.leader.election.enable", "true");
+    lose_replica_with_start(20);
+    alter(MIRROR_REWIND_TO, 12);
+    await_rewind();
+    cr_assert_eq(verdict_at_end(), VERDICT_CONTINUE);
+
+    sim_node_kill(node(0));
+    sim_node_kill(node(2));
+    cluster_rig_run_ms(&rig, 4 * SETTLE_MS);
+    restart(1);
+    for (int i = 0; !partition_leads(replica(1)); i++) {
+        cr_assert_lt(i, 600);
+        cluster_rig_run_ms(&rig, 1000);
+    }
+    rig.leader = 1;
+    cr_assert_eq(journal_assigned(leader()->journal), 20);
+    cr_expect_eq(verdict_at_end(), VERDICT_WAIT);
+}
+
+Test(mirrored_replicas, an_elected_empty_log_above_a_missed_cut_skips_no_record)
+{
+    expect_stop_above_missed_cut(0);
+}
+
+Test(mirrored_replicas, nor_does_it_after_an_earlier_source_with_history_ids)
+{
+    expect_stop_above_missed_cut(77);
 }
 
 /* Broker 1 returns with the offsets 0 to 19. The leader has deleted them, so nobody compares them
