@@ -450,6 +450,30 @@ static bool has_later_data(const struct inspection *x)
     return false;
 }
 
+/* An append leaves a gap between two segments only if one segment cannot span it. */
+static bool has_hole(const struct inspection *x)
+{
+    return x->c->end_offset < x->next_base && x->next_base - x->c->base <= INT32_MAX;
+}
+
+/* The segments past the truncation leave newest first, so that a crash leaves no gap. */
+static int drop_later_segments(struct open_work *o, struct fs *fs)
+{
+    for (; o->logs.count > o->segment_count; o->logs.count--) {
+        int rc = open_drop_segment(o, fs, o->logs.items[o->logs.count - 1]);
+        if (rc < 0)
+            return work_fail(&o->w, rc, "cannot move a segment of %s to the quarantine", o->w.dir);
+        o->names_dirty = true;
+    }
+    return 0;
+}
+
+/* Whether a start after the truncation would take the next segment for the rest of the log. */
+static bool would_be_continued(const struct inspection *x)
+{
+    return x->next_base != INT64_MAX && x->c->end_offset <= x->next_base && !has_hole(x);
+}
+
 /* Truncates the log after the last valid batch. Syncs it if it may contain data that was never
  * synced. */
 static int repair_log(struct inspection *x)
@@ -461,6 +485,12 @@ static int repair_log(struct inspection *x)
         rc = open_state_missing_end(o, fs, x->c->end_offset);
     if (rc == 0 && x->is_truncated && o->drops_valid)
         rc = open_keep_tail(o, fs, x->file, x->c, x->size, x->next_base);
+    /* Otherwise the truncation comes first, because it frees space. */
+    if (rc == 0 && x->is_truncated && would_be_continued(x)) {
+        rc = drop_later_segments(o, fs);
+        if (rc < 0) return rc;
+        rc = files_sync_names(fs, o->w.dir, false);
+    }
     if (rc == 0 && x->is_truncated) rc = fs->ops->truncate(fs, x->file, x->c->size);
     bool needs_sync = o->options.sync_writes || !o->options.is_complete;
     bool past_point = x->next_base > o->options.recovery_point;
@@ -547,8 +577,7 @@ static int inspect(struct open_work *o, struct fs *fs, uint32_t i, bool *truncat
     rc = inspect_contents(&x);
     if (rc < 0) goto out;
 
-    /* An append leaves a gap between two segments only if one segment cannot span it. */
-    bool hole = out->c.end_offset < x.next_base && x.next_base - out->c.base <= INT32_MAX;
+    bool hole = has_hole(&x);
     bool overlap = out->c.end_offset > x.next_base;
     bool may_truncate = o->options.truncates_corrupt;
     may_truncate = may_truncate || (!o->options.is_complete && o->options.recovery_point >= 0 &&
@@ -607,14 +636,8 @@ static int inspect_all(struct open_work *o, struct fs *fs)
         int rc = inspect(o, fs, i, &truncated);
         if (rc < 0) return rc;
     }
-    /* The segments past the truncation leave newest first, so that a crash leaves no gap. */
-    for (uint32_t i = o->logs.count; i > o->segment_count; i--) {
-        int rc = open_drop_segment(o, fs, o->logs.items[i - 1]);
-        if (rc < 0)
-            return work_fail(&o->w, rc, "cannot move a segment of %s to the quarantine", o->w.dir);
-        o->names_dirty = true;
-    }
-    return open_remove_below_start(o, fs);
+    int rc = drop_later_segments(o, fs);
+    return rc < 0 ? rc : open_remove_below_start(o, fs);
 }
 
 static bool same_epochs(const struct epochs *a, const struct epochs *b)
