@@ -128,6 +128,12 @@ void producers_load(struct producers *p, const struct record_batch_header *batch
 void producers_end_load(struct producers *p, int64_t id, int64_t read_from);
 bool producers_is_loading(const struct producers *p, int64_t id);
 
+/* Keeps the producer in memory while the bucket is searched for it, also between its requests. A
+ * new entry would get its span again, which grows with the evictions of other producers. Both calls
+ * may be repeated. producers_restore() ends all searches. */
+void producers_begin_search(struct producers *p, int64_t id);
+void producers_end_search(struct producers *p, int64_t id);
+
 /* Returns whether the last batch of the producer's epoch is in memory. */
 bool producers_has_batches(const struct producers *p, int64_t id);
 

@@ -73,6 +73,23 @@ void producers_end_load(struct producers *p, int64_t id, int64_t read_from)
     producers_evict(p);
 }
 
+void producers_begin_search(struct producers *p, int64_t id)
+{
+    struct producer *known = producers_begin_change(p, id);
+    known->is_searched = true;
+    producers_end_change(p, known);
+}
+
+/* It evicts nothing, because the caller is about to use the entry. */
+void producers_end_search(struct producers *p, int64_t id)
+{
+    struct producer *known = producers_find(p, id);
+    if (known == NULL || !known->is_searched) return;
+
+    known->is_searched = false;
+    producers_end_change(p, known);
+}
+
 static void prepend(struct producer *known, struct producer_batch batch)
 {
     if (known->count == 0) known->last_offset = producer_batch_last_offset(&batch);

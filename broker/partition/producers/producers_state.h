@@ -25,6 +25,7 @@ struct producer {
     int16_t epoch; /* -1: it is unknown, but pinned or searched for in the log. */
     uint8_t count; /* 0: a marker began this epoch, or its batches have no sequences. */
     bool is_loading;
+    bool is_searched;          /* In the bucket. */
     int32_t first_sequence;    /* All from this one on were appended; -1: none. */
     int32_t coordinator_epoch; /* Of its last marker; -1: none. */
     uint32_t pin_count;

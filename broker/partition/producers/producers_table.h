@@ -28,7 +28,8 @@ static inline int32_t sequence_distance(int32_t from, int32_t to)
 
 static inline bool producer_is_in_use(const struct producer *known)
 {
-    return known->txn_first_offset >= 0 || known->is_loading || known->pin_count > 0;
+    return known->txn_first_offset >= 0 || known->is_loading || known->is_searched ||
+           known->pin_count > 0;
 }
 
 struct producer *producers_find(const struct producers *p, int64_t id);

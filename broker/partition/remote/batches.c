@@ -21,6 +21,7 @@ static struct batch_search *find_or_begin(struct partition *p, const struct batc
     if (oldest->used_ms != 0 && env_now_ms(p->host->env) - oldest->used_ms < ABANDONED_MS)
         return NULL;
 
+    if (oldest->used_ms != 0) producers_end_search(&p->producers, oldest->producer_id);
     *oldest = *first;
     oldest->leader_epoch = p->replica.leader_epoch;
     return oldest;
@@ -99,7 +100,13 @@ static enum remote_result search(struct partition *p, const struct batch_search 
         return REMOTE_WAIT;
     }
     enum remote_result result = find_in_range(p, s, last_offset, timestamp_ms);
-    s->used_ms = result == REMOTE_OK || result == REMOTE_END ? 0 : now_ms;
+    if (result == REMOTE_OK || result == REMOTE_END) {
+        s->used_ms = 0;
+        producers_end_search(&p->producers, s->producer_id);
+    } else {
+        s->used_ms = now_ms;
+        producers_begin_search(&p->producers, s->producer_id);
+    }
     *out = s->last;
     return result;
 }

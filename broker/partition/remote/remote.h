@@ -53,7 +53,8 @@ struct last_batches {
 };
 
 /* Finds the last batch and marker of the span's only producer. Both may be absent after REMOTE_OK.
- * The partition keeps the progress for some time, so that a later request can continue. */
+ * The partition keeps the progress and the producer's entry for some time, so that a later request
+ * can continue. */
 enum remote_result remote_find_last_batches(struct partition *p, const struct span *span,
                                             struct last_batches *out);
 

@@ -184,3 +184,25 @@ Test(evicted_retries, a_retry_waits_for_the_store_and_is_not_overtaken)
     cr_expect_eq(journal_assigned(leader()->journal), end + 1);
     cluster_rig_close(&rig);
 }
+
+/* Otherwise the evictions of the others would move the end of its search, again and again. */
+Test(evicted_retries, a_search_does_not_grow_while_other_producers_write)
+{
+    open_with("message.timestamp.type=CreateTime", 0);
+    rig.cluster.s3.outage = OUTAGE_HANGS;
+    cr_expect_eq(added_by(0, BATCHES, wall_ms()), -KAFKA_REQUEST_TIMED_OUT);
+    for (int64_t id = 1; id < 2 * PRODUCERS; id += 2) cr_expect_eq(added_by(id, 0, wall_ms()), 1);
+    const struct span *shared = spans_find(&leader()->producers.evicted, 0);
+    cr_assert_geq(shared->last_offset, journal_start(leader()->journal));
+
+    uint64_t lookups = leader()->host->produce.lookups;
+    cr_expect_eq(added_by(0, BATCHES, wall_ms()), -KAFKA_REQUEST_TIMED_OUT);
+    cr_expect_eq(leader()->host->produce.lookups, lookups, "it has read the new batches");
+
+    rig.cluster.s3.outage = OUTAGE_NONE;
+    cluster_rig_run_ms(&rig, GRACE_MS);
+    cr_expect_eq(added_by(0, BATCHES, wall_ms()), 1);
+    for (int64_t id = 1; id < 2 * PRODUCERS; id += 2) cr_expect_eq(added_by(id, 1, wall_ms()), 1);
+    cr_expect(producers_may_be_evicted(&leader()->producers, 0), "after the search");
+    cluster_rig_close(&rig);
+}
