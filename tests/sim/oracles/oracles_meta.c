@@ -136,16 +136,35 @@ static const struct partition *open_log(const struct oracles *o, int32_t broker,
                            of->partition.partition);
 }
 
+/* A mirror's source may skip the batches that compaction has emptied, also the first of an epoch.
+ * The epoch cache counts that gap to the earlier epoch. Unlike a stale tail, it is followed by a
+ * committed batch. */
+static bool is_in_gap(const struct history *h, uint32_t part, const struct epochs *epochs,
+                      const struct committed_batch *b)
+{
+    if (!h->parts[part].is_compacted) return false;
+
+    for (uint32_t i = 0; i < epochs->count; i++) {
+        const struct epoch_start *e = &epochs->items[i];
+        if (e->epoch < b->leader_epoch) continue;
+        const struct committed_batch *next = history_find(h, part, e->start_offset);
+        return e->start_offset > b->last_offset && next != NULL && next->leader_epoch == e->epoch;
+    }
+    return false;
+}
+
 /* Returns the offset up to which a log has the committed records, or has deleted them. */
 static int64_t committed_until(const struct oracles *o, const struct partition *p)
 {
     uint32_t part = history_part(o->history, p->key.topic_id, p->topic, p->key.partition);
     int64_t offset = journal_start(p->journal), end = journal_written(p->journal);
     int64_t committed_end = o->history->parts[part].committed_end;
+    const struct epochs *epochs = journal_epochs(p->journal);
     while (offset < end && offset < committed_end) {
         const struct committed_batch *b = history_find(o->history, part, offset);
-        int32_t epoch = epochs_of(journal_epochs(p->journal), offset);
-        if (b != NULL && epoch >= 0 && epoch != b->leader_epoch) break;
+        int32_t epoch = epochs_of(epochs, offset);
+        bool differs = b != NULL && epoch >= 0 && epoch != b->leader_epoch;
+        if (differs && !is_in_gap(o->history, part, epochs, b)) break;
         offset = b != NULL ? b->last_offset + 1 : offset + 1;
     }
     return offset < committed_end ? offset : committed_end;
