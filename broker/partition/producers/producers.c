@@ -98,11 +98,24 @@ static void apply_batch(struct producer *known, const struct record_batch_header
     known->gone_ms = 0;
 }
 
+/* A leader appends this only if the producer has no open transaction. So it has ended the source's
+ * as deleted, or has never had it. */
+static bool ends_mirrored(const struct producers *p, const struct producer *known,
+                          const struct record_batch_header *batch)
+{
+    if (known->txn_first_offset < 0 || batch_is_transactional(batch)) return false;
+    return p->promoted_epoch > 0 && p->cleared_epoch >= p->promoted_epoch && known->count == 0;
+}
+
 void producers_note(struct producers *p, const struct record_batch_header *batch)
 {
     if (!producers_is_tracked(batch)) return;
 
     struct producer *known = producers_begin_change(p, batch->producer_id);
+    if (ends_mirrored(p, known, batch)) {
+        DL_DELETE(p->open, known);
+        known->txn_first_offset = -1;
+    }
     apply_batch(known, batch);
     if (p->is_writing) refusals_resolve(&p->refusals, batch);
     /* Compaction empties only batches of ended transactions, whose markers may be gone. */
@@ -242,6 +255,7 @@ bool producers_end_deleted(struct producers *p, int64_t log_start)
         next = known->next;
         if (known->txn_first_offset >= log_start) break;
         if (known->seen_offset >= log_start) continue;
+        if (p->promoted_epoch > 0 && producers_is_after_promotion(p, known->id)) continue;
 
         CHECK(known->txn_first_offset >= 0);
         DL_DELETE(p->open, known);

@@ -75,7 +75,8 @@ static inline bool producers_is_tracked(const struct record_batch_header *batch)
 void producers_set_written(struct producers *p, int64_t written);
 
 /* The batch was appended (its base offset is set). A transactional batch opens a transaction,
- * unless compaction has emptied it. Of a control batch, only the producer epoch counts. */
+ * unless compaction has emptied it. Of a control batch, only the producer epoch counts. After a
+ * promotion, a batch that is not transactional ends the source's transaction with its ID. */
 void producers_note(struct producers *p, const struct record_batch_header *batch);
 
 /* The marker was appended. Returns the first offset of the transaction that it ends, or -1.
@@ -107,7 +108,8 @@ int64_t producers_first_open(const struct producers *p);
 int64_t producers_first_open_id(const struct producers *p); /* Its producer ID, or -1. */
 
 /* Ends the transactions whose last batch is below `log_start`, without a marker. A later batch of
- * such a producer opens a new one. Returns whether there were any. */
+ * such a producer opens a new one. After a promotion, it ends only the source's. Returns whether
+ * there were any. */
 bool producers_end_deleted(struct producers *p, int64_t log_start);
 
 /* Notes the time for the transactions that were opened since the last call. Returns for how long

@@ -499,9 +499,13 @@ static void apply_total(struct partition *p)
 }
 
 /* The source may never send the marker, and a mirror can append none. The transaction would then
- * hold back the last stable offset for ever. Its records must not return after a crash. */
-static void end_deleted_transactions(struct partition *p)
+ * hold back the last stable offset for ever. Its records must not return after a crash.
+ * A promotion appends no marker if the leader has ended it, and another replica may still have it,
+ * or find it again in a recovery. */
+static void maybe_end_deleted_transactions(struct partition *p)
 {
+    if (p->mirror.state != MIRROR_COPYING && p->producers.promoted_epoch == 0) return;
+
     int64_t start = lower(partition_log_start(p), p->checkpoint.stored.log_start);
     if (producers_end_deleted(&p->producers, start)) waiters_on_watermark(p);
 }
@@ -511,7 +515,7 @@ void retention_apply(struct partition *p)
     if (p->state != PARTITION_READY || p->mover.is_swapping) return;
 
     retention_on_tier(p);
-    if (p->mirror.state == MIRROR_COPYING) end_deleted_transactions(p);
+    maybe_end_deleted_transactions(p);
     journal_roll_if_expired(p->journal);
     if (!partition_leads(p) || partition_needs_download(p)) return;
 
