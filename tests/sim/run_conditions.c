@@ -115,10 +115,10 @@ static bool are_groups_stable(struct run *r)
 /* Partitions of permanent topics accept records again. */
 static bool is_progress_made(struct run *r)
 {
-    for (uint32_t i = 0; i < r->history.part_count && i < 256; i++) {
+    for (uint32_t i = 0; i < r->history.part_count; i++) {
         const struct part_info *p = &r->history.parts[i];
         if (!is_waited_for(&r->history, p)) continue;
-        if (p->committed_end <= r->settled_ends[i])
+        if (p->committed_end <= p->settled_end)
             return waits(r, "%s accepts no records", history_part_name(&r->history, i));
     }
     for (uint32_t i = 0; i < r->cluster.options.txn_id_count; i++) {
@@ -185,8 +185,8 @@ bool run_has_converged(struct run *r)
         if (!run_is_healthy(r)) return false;
         r->is_settled = true;
         r->settled_us = sim_now_us(r->cluster.sim);
-        for (uint32_t i = 0; i < r->history.part_count && i < 256; i++) {
-            r->settled_ends[i] = r->history.parts[i].committed_end;
+        for (uint32_t i = 0; i < r->history.part_count; i++) {
+            r->history.parts[i].settled_end = r->history.parts[i].committed_end;
         }
     }
     return has_no_corruption(r) && is_progress_made(r) && are_groups_stable(r) &&
@@ -219,12 +219,12 @@ static bool have_readers_caught_up(struct run *r)
 /* A consumer below the tier end may need the store. */
 bool run_has_read_local_records(struct run *r)
 {
-    for (uint32_t i = 0; i < r->history.part_count && i < 256; i++) {
+    for (uint32_t i = 0; i < r->history.part_count; i++) {
         if (!is_waited_for(&r->history, &r->history.parts[i])) continue;
         int64_t tier_end = r->history.parts[i].tier_end;
         for (uint32_t k = 0; k < r->consumer_count; k++) {
             int64_t position = consumer_position(r->consumers[k], i);
-            if (position < tier_end || position > r->settled_ends[i]) continue;
+            if (position < tier_end || position > r->history.parts[i].settled_end) continue;
             return waits(r, "consumer-%u stays at %lld of %s, whose tier end is %lld", k + 1,
                          (long long)position, history_part_name(&r->history, i),
                          (long long)tier_end);

@@ -57,8 +57,7 @@ struct run {
     struct full_disk full_disk;
     bool is_settled;
     uint64_t settled_us;
-    uint64_t stopped_us;       /* When the transactional producers had stopped. */
-    int64_t settled_ends[256]; /* By part: what was committed when the cluster had converged. */
+    uint64_t stopped_us; /* When the transactional producers had stopped. */
     char waits_for[256];
 };
 

@@ -191,6 +191,27 @@ static void report_reset(const struct consumer_client *s, const struct read *r, 
                   (long long)r->position.offset, r->position.epoch, how, (long long)log->copy.end);
 }
 
+/* Its topic is deleted, and no session or request names it. */
+static bool is_unused(struct consumer_client *s, const struct read *r)
+{
+    for (uint32_t i = 0; i < CLUSTER_BROKERS_MAX; i++) {
+        if (r->reported[i].is_known) return false;
+    }
+    return is_temporary_topic(r) && !r->is_offset_pending &&
+           client_topic_of(&s->c, r->topic_id) == NULL;
+}
+
+/* Returns a free slot, reusing those of deleted topics. NULL: all are in use for now. */
+static struct read *new_read(struct consumer_client *s)
+{
+    if (s->read_count < READS_MAX) return &s->reads[s->read_count++];
+
+    for (uint32_t i = 0; i < s->read_count; i++) {
+        if (is_unused(s, &s->reads[i])) return &s->reads[i];
+    }
+    return NULL;
+}
+
 static void assign_all(struct consumer_client *s)
 {
     struct client *c = &s->c;
@@ -200,8 +221,9 @@ static void assign_all(struct consumer_client *s)
         if (topic->name[0] == 'v' && client_version(c, KAFKA_API_FETCH) < 13) continue;
         for (uint32_t i = 0; i < topic->partition_count; i++) {
             uint32_t part = history_part(c->history, topic->id, topic->name, (int32_t)i);
-            if (find_read(s, part) != NULL || s->read_count == READS_MAX) continue;
-            struct read *r = &s->reads[s->read_count++];
+            if (find_read(s, part) != NULL) continue;
+            struct read *r = new_read(s);
+            if (r == NULL) continue;
             *r = (struct read){.topic_id = topic->id,
                                .number = (int32_t)i,
                                .part = part,

@@ -130,6 +130,7 @@ struct part_info {
     uint32_t batch_capacity;
     struct committed_batch *batches;
     int64_t committed_end;
+    int64_t settled_end;      /* What was committed when the cluster had converged. */
     int64_t delete_before;    /* The highest offset of DeleteRecords requests and retention. */
     int64_t tier_end;         /* The highest one, other than that of a copy. */
     uint64_t copied_since_us; /* When a second replica was assigned; 0: there is none. */

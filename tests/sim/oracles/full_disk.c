@@ -1,5 +1,6 @@
 #include "tests/sim/oracles/full_disk.h"
 
+#include "common/base/check.h"
 #include "proto/config/topic_configs.h"
 
 #define UNLIMITED_BYTES (1ull << 40)
@@ -21,10 +22,8 @@ static bool can_fail_over(const struct meta_image *image, const struct meta_topi
 /* Marks and counts the partitions that must progress if that broker's disk is full. */
 static uint32_t mark(struct full_disk *x, const struct meta_image *image, int32_t id)
 {
-    uint32_t count = 0;
-    for (uint32_t part = 0; part < FULL_DISK_PARTS_MAX; part++)
-        x->ends[part] = -1; /* Includes new partitions. */
-    for (uint32_t part = 0; part < x->history->part_count && part < FULL_DISK_PARTS_MAX; part++) {
+    x->part_count = 0;
+    for (uint32_t part = 0; part < x->history->part_count; part++) {
         const struct part_info *note = &x->history->parts[part];
         const struct topic_info *topic = &x->history->topics[note->topic];
         const struct meta_topic *t = meta_topic_by_id(image, topic->id);
@@ -32,10 +31,10 @@ static uint32_t mark(struct full_disk *x, const struct meta_image *image, int32_
         if (t == NULL || topic_is_internal(topic) || topic->name[0] == 'v') continue;
         const struct meta_partition *p = &t->partitions[note->number];
         if (p->leader != id || !can_fail_over(image, t, p, id)) continue;
-        x->ends[part] = note->committed_end;
-        count++;
+        CHECK(x->part_count < FULL_DISK_PARTS_MAX);
+        x->parts[x->part_count++] = (struct full_disk_part){part, note->committed_end};
     }
-    return count;
+    return x->part_count;
 }
 
 bool full_disk_begin(struct full_disk *x, struct cluster *cluster, const struct history *history,
@@ -60,16 +59,15 @@ bool full_disk_begin(struct full_disk *x, struct cluster *cluster, const struct 
 
 void full_disk_record_offsets(struct full_disk *x)
 {
-    for (uint32_t part = 0; part < x->history->part_count && part < FULL_DISK_PARTS_MAX; part++) {
-        if (x->ends[part] >= 0) x->ends[part] = x->history->parts[part].committed_end;
-    }
+    for (uint32_t i = 0; i < x->part_count; i++)
+        x->parts[i].end = x->history->parts[x->parts[i].part].committed_end;
 }
 
 int32_t full_disk_stalled_part(const struct full_disk *x)
 {
-    for (uint32_t part = 0; part < x->history->part_count && part < FULL_DISK_PARTS_MAX; part++) {
-        int64_t end = x->ends[part];
-        if (end >= 0 && x->history->parts[part].committed_end <= end) return (int32_t)part;
+    for (uint32_t i = 0; i < x->part_count; i++) {
+        const struct full_disk_part *p = &x->parts[i];
+        if (x->history->parts[p->part].committed_end <= p->end) return (int32_t)p->part;
     }
     return -1;
 }

@@ -8,11 +8,18 @@
 
 #define FULL_DISK_PARTS_MAX 256
 
+/* A partition that must progress. */
+struct full_disk_part {
+    uint32_t part;
+    int64_t end; /* The committed end offset. */
+};
+
 struct full_disk {
     struct cluster *cluster;
     const struct history *history;
-    struct cluster_node *node;         /* The broker with the full disk, or NULL. */
-    int64_t ends[FULL_DISK_PARTS_MAX]; /* Committed end offsets, by part; -1: not checked. */
+    struct cluster_node *node; /* The broker with the full disk, or NULL. */
+    uint32_t part_count;
+    struct full_disk_part parts[FULL_DISK_PARTS_MAX];
 };
 
 /* Fills the disk of the broker that leads the most partitions with another possible leader. Returns
