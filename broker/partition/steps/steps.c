@@ -158,6 +158,14 @@ void partition_maybe_sync(struct partition *p)
     first_sync_check(p);
 }
 
+/* A topic also rewinds while this partition has no cut. A failover then removes only an uncommitted
+ * tail, and a follower in the ISR must keep the rest. A log that has missed a cut is in doubt. */
+static bool ends_above_cut(const struct partition *p)
+{
+    int64_t cut = p->mirror.rewind_offset;
+    return partition_is_rewinding(p) && cut >= 0 && cut < journal_assigned(p->journal);
+}
+
 int64_t partition_compacted_below(const struct partition *p)
 {
     int64_t cleaned = journal_cleaned(p->journal);
@@ -165,7 +173,7 @@ int64_t partition_compacted_below(const struct partition *p)
 
     /* Any committed record or marker may have caused a gap: in the log that this one was copied
      * from, or in a pass that the checkpoint has missed. */
-    bool may_lose_committed = partition_is_rewinding(p) || partition_doubt(p) != NULL;
+    bool may_lose_committed = ends_above_cut(p) || partition_doubt(p) != NULL;
     if (may_lose_committed && journal_may_have_gaps(p->journal))
         return journal_assigned(p->journal);
 

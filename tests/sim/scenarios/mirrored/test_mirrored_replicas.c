@@ -201,6 +201,46 @@ Test(mirrored_replicas, a_rewind_waits_for_a_follower_that_copies_its_log_again)
     cr_expect_eq(journal_written(replica(2)->journal), 12);
 }
 
+/* The logs have a gap, and 14 is committed. Broker 2 has a tail up to 20 that the next leader
+ * lacks. A negative `cut` commits none. */
+static void expect_only_tail_removed(int64_t cut)
+{
+    set_policy("compact");
+    copy(0, 10, 3);
+    copy(12, 14, 3);
+    settle_for(SETTLE_MS);
+    sim_block(node(0), node(1), true);
+    copy(14, 20, 3);
+    settle_for(50);
+    alter(MIRROR_REWIND, 0);
+    if (cut >= 0) alter(MIRROR_REWIND_TO, cut);
+    cr_assert_eq(leader()->mirror.rewind_offset, cut);
+    const struct partition *follower = replica(2);
+    cr_assert_eq(journal_written(follower->journal), 20);
+    cr_assert(journal_may_have_gaps(follower->journal));
+
+    sim_node_kill(node(0));
+    sim_reset_connections(node(0), node(1));
+    sim_heal_all(rig.cluster.sim);
+    for (int i = 0; journal_assigned(follower->journal) == 20; i++) {
+        cr_assert_lt(i, 2000000);
+        cluster_rig_run_us(&rig, 10);
+    }
+    cr_assert(partition_leads(replica(1)));
+    cr_assert(partition_is_rewinding(follower));
+    cr_expect_eq(journal_assigned(follower->journal), 14);
+}
+
+Test(mirrored_replicas, a_failover_in_a_rewind_without_a_cut_removes_only_the_uncommitted_tail)
+{
+    expect_only_tail_removed(MIRROR_REWIND_UNKNOWN);
+}
+
+Test(mirrored_replicas, so_does_one_after_a_cut_that_removes_nothing_from_the_follower)
+{
+    expect_only_tail_removed(20);
+}
+
 /* The leader records the fork before it takes the fork's epoch. */
 Test(mirrored_replicas, a_leader_copies_nothing_until_it_has_the_epoch_that_ends_a_rewind)
 {
