@@ -6,8 +6,10 @@
 #include "tests/sim/cluster/compressed.h"
 #include "tests/sim/oracles/exceptions.h"
 
-/* By key: the offset of the last record that a replica has and the source has committed. */
+/* By key: the offset of the last record that a replica shows and the source has committed. */
 struct last_records {
+    const struct txn_history *own;
+    uint32_t part;
     struct txn_history *source;
     uint32_t source_part;
     int64_t offsets[HISTORY_KEYS];
@@ -20,6 +22,7 @@ static bool visit_batch(void *last, struct slice batch, const struct record_batc
         history_find(l->source->history, l->source_part, header->base_offset);
     if (b == NULL || b->is_marker) return true;
     if (txn_history_outcome(l->source, l->source_part, b) != OUTCOME_COMMITTED) return true;
+    if (txn_history_is_hidden(l->own, l->part, b)) return true;
 
     struct record_cursor cursor = compressed_records(batch);
     struct record record;
@@ -50,7 +53,8 @@ static bool is_written_again(struct mirror_history *m, uint32_t part, struct clu
     const struct part_info *own = &m->own->history->parts[part];
     if (own->copy.is_mirrored) return false;
 
-    struct last_records l = {.source = &m->own->txns, .source_part = part};
+    struct last_records l = {
+        .own = &m->own->txns, .part = part, .source = &m->own->txns, .source_part = part};
     l.offsets[key] = -1;
     struct disk_log log = {.is_compacted = true, .repair = cluster_repair, .repair_arg = n};
     (void)disk_log_read(&log, sim_node_fs(n->node), dir, own->committed_end, visit_batch, &l);
@@ -76,7 +80,9 @@ static void check_replica(struct mirror_history *m, uint32_t part, struct cluste
                           const struct partition *p)
 {
     const struct history *from = m->source->history;
-    struct last_records l = {.source = &m->source->txns,
+    struct last_records l = {.own = &m->own->txns,
+                             .part = part,
+                             .source = &m->source->txns,
                              .source_part = m->own->history->parts[part].copy.source_part};
     for (uint32_t key = 0; key < HISTORY_KEYS; key++) l.offsets[key] = -1;
     char dir[FS_PATH_MAX];

@@ -1,7 +1,8 @@
 /* deleted_keys.h -- reads the compacted copies of a cluster from its disks.
  *
  *   [proved] No in-sync replica has passed a tombstone of the source and kept the value, unless the
- *            metadata say that the partition is unproved (DESIGN 17.9).
+ *            metadata say that the partition is unproved (DESIGN 17.9). A record that an abort
+ *            hides here does not count, even if the source has committed it (17.10).
  */
 #ifndef TESTS_SIM_MIRROR_DELETED_KEYS_H
 #define TESTS_SIM_MIRROR_DELETED_KEYS_H

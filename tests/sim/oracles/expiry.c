@@ -58,7 +58,7 @@ static bool visit_batch(void *scan, struct slice batch, const struct record_batc
     }
     enum txn_outcome outcome = txn_history_outcome(&s->o->txns, s->part, b);
     if (outcome == OUTCOME_ABORTED) note_aborted(s, b);
-    if (outcome != OUTCOME_COMMITTED) return true;
+    if (outcome != OUTCOME_COMMITTED || txn_history_is_hidden(&s->o->txns, s->part, b)) return true;
 
     struct record_cursor cursor = compressed_records(batch);
     struct record record;

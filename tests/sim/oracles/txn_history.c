@@ -214,10 +214,18 @@ void txn_history_reset(struct txn_history *t, uint32_t part)
 {
     if (part >= t->part_count) return;
 
-    free(t->parts[part].batches);
-    free(t->parts[part].spans);
-    free(t->parts[part].unmarked);
-    t->parts[part] = (struct txn_part){0};
+    struct txn_part *p = &t->parts[part];
+    free(p->batches);
+    free(p->spans);
+    /* A later marker that is still in the log has ended the transaction for good. */
+    uint32_t kept_count = 0;
+    for (uint32_t i = 0; i < p->unmarked_count; i++) {
+        if (p->unmarked[i].end_offset < t->history->parts[part].committed_end)
+            p->unmarked[kept_count++] = p->unmarked[i];
+    }
+    *p = (struct txn_part){.unmarked_count = kept_count,
+                           .unmarked_capacity = p->unmarked_capacity,
+                           .unmarked = p->unmarked};
 }
 
 static void add_unmarked(struct txn_part *p, int64_t producer_id, int64_t first_offset,
@@ -246,14 +254,30 @@ void txn_history_unmarked(struct txn_history *t, uint32_t part, const struct com
     add_unmarked(p, batch->producer_id, first_offset, lost_offset);
 }
 
+static bool is_in_unmarked(const struct txn_unmarked *u, const struct committed_batch *batch)
+{
+    return u->producer_id == batch->producer_id && u->first_offset <= batch->base_offset &&
+           batch->base_offset < u->lost_offset;
+}
+
+bool txn_history_is_hidden(const struct txn_history *t, uint32_t part,
+                           const struct committed_batch *batch)
+{
+    for (uint32_t i = 0; part < t->part_count && i < t->parts[part].unmarked_count; i++) {
+        const struct txn_unmarked *u = &t->parts[part].unmarked[i];
+        if (!is_in_unmarked(u, batch) || u->end_offset == INT64_MAX) continue;
+
+        const struct committed_batch *marker = history_find(t->history, part, u->end_offset);
+        return marker != NULL && !marker->is_commit;
+    }
+    return false;
+}
+
 bool txn_history_is_unmarked(const struct txn_history *t, uint32_t part,
                              const struct committed_batch *batch)
 {
     for (uint32_t i = 0; part < t->part_count && i < t->parts[part].unmarked_count; i++) {
-        const struct txn_unmarked *u = &t->parts[part].unmarked[i];
-        if (u->producer_id == batch->producer_id && u->first_offset <= batch->base_offset &&
-            batch->base_offset < u->lost_offset)
-            return true;
+        if (is_in_unmarked(&t->parts[part].unmarked[i], batch)) return true;
     }
     return false;
 }

@@ -152,6 +152,9 @@ bool txn_history_is_unmarked(const struct txn_history *t, uint32_t part,
 /* The same, but it also uses the exception for that. */
 bool txn_history_excuses(const struct txn_history *t, uint32_t part,
                          const struct committed_batch *batch);
+/* Returns whether they lack that marker, and a later abort has ended the transaction instead. */
+bool txn_history_is_hidden(const struct txn_history *t, uint32_t part,
+                           const struct committed_batch *batch);
 /* Returns the transaction that the producer has open in the partition, or 0. */
 uint32_t txn_history_open_of(struct txn_history *t, uint32_t part, int64_t producer_id);
 /* An operator ends the hanging span that begins at `offset`, with *is_commit. False: it has no such
