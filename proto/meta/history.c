@@ -267,6 +267,20 @@ int64_t history_missed_cut(const struct histories *partition, const struct histo
     return 0;
 }
 
+int64_t history_missed_election(const struct histories *partition, const struct histories *log,
+                                int32_t epoch_end)
+{
+    int64_t offset = INT64_MAX;
+    for (uint32_t i = count_of(partition) - 1; i > 0; i--) {
+        const struct log_history *x = &partition->list[i];
+        if (has_history(log, x)) break;
+
+        bool counts = cause_of(x->cause)->is_election && x->id != 0 && x->first_epoch < epoch_end;
+        if (counts && x->fork_offset < offset) offset = x->fork_offset;
+    }
+    return offset;
+}
+
 /* ---- Between a mirror and its source. ---- */
 
 /* Returns how far the link of one side reaches into the current history of the other; -1: there is

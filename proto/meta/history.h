@@ -92,6 +92,11 @@ int64_t history_common_end(const struct histories *partition, const struct log_h
  * Its offsets from there on are given up, whatever their epochs are. */
 int64_t history_missed_cut(const struct histories *partition, const struct histories *log);
 
+/* Returns the lowest fork offset of the elections that the log has not followed; INT64_MAX: none.
+ * Only those count that have an ID and began before `epoch_end`. */
+int64_t history_missed_election(const struct histories *partition, const struct histories *log,
+                                int32_t epoch_end);
+
 /* Returns the histories of a log. `recorded` is what its directory states, and may be empty.
  * last_epoch is that of its last record, or -1; leader_epoch is the partition's. */
 struct histories history_of_log(const struct histories *partition, int32_t leader_epoch,

@@ -19,6 +19,7 @@
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/kafka/kafka_rebatch.h"
+#include "proto/meta/meta_history.h"
 
 /* Returns the offset that a repair fetches, or -1. A corrupt batch comes before a hole. */
 static int64_t repair_offset(const struct partition *p)
@@ -384,11 +385,26 @@ bool follow_on_start(struct partition *p, const struct replica_start_response *s
 
 /* ---- Assignments and responses ---- */
 
+/* After an election, a mirror copies the offsets above the fork again, with the same epochs. The
+ * source may have compacted a value and its tombstone since. The leader then gets neither, so no
+ * proof finds the value in this log (DESIGN 17.9). Returns INT64_MAX if there is no such fork. */
+static int64_t copied_again_from(const struct partition *p, const struct meta_partition *state)
+{
+    if (!p->config.is_compacted || state->ancestors == NULL) return INT64_MAX;
+
+    const struct histories all = meta_histories(state);
+    const struct histories log =
+        meta_log_histories(state, recorded_history_of(p), partition_last_epoch(p));
+    int32_t epoch_end = p->config.is_mirrored ? INT32_MAX : state->promoted_epoch;
+    return history_missed_election(&all, &log, epoch_end);
+}
+
 static int64_t comparable_end(const struct partition *p, const struct meta_partition *state)
 {
     const struct epochs *epochs = journal_epochs(p->journal);
     struct history_match m = partition_match(p, state);
-    int64_t end = m.comparable_end;
+    int64_t end = copied_again_from(p, state);
+    if (m.comparable_end < end) end = m.comparable_end;
     for (uint32_t i = epochs->count; i-- > 0 && epochs->items[i].epoch >= m.comparable_epoch_end;) {
         if (epochs->items[i].start_offset < end) end = epochs->items[i].start_offset;
     }
