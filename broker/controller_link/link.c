@@ -120,6 +120,7 @@ static void on_login_step(struct link *l, uint64_t conn, enum node_step step)
 
 static void on_frame(struct link *l, const struct env_event *e)
 {
+    if (e->conn == l->stream) l->stream_owed_ms = 0;
     struct node_dial *d = dial_of(l, e->conn);
     if (d != NULL) {
         struct rpc_msg msg;

@@ -12,6 +12,9 @@
  *      ^                              |                                        |
  *      +------ connection lost, RPC_NOT_LEADER, silence for half a session ----+
  *
+ * The link also reconnects if the stream stays silent although heartbeat replies name later
+ * metadata.
+ *
  * The broker epoch survives a lost session: the same incarnation keeps it when it finds an active
  * controller again. The broker registers again only if heartbeat_reply.epoch is 0. It is still the
  * same incarnation then.

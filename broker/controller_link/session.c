@@ -278,6 +278,8 @@ void link_on_heartbeat_reply(struct link *l, const struct rpc_msg *msg)
     l->is_fenced = msg->heartbeat_reply.fenced;
     link_report_session(l);
     link_on_wants_loads(l, msg->heartbeat_reply.wants_loads);
+    if (!link_on_commit_index(l, msg->heartbeat_reply.commit_index, sent_ms))
+        link_disconnect(l, true);
     if (!l->is_stopping) return;
 
     uint64_t longer_ms = env_now_ms(l->env) + LINK_STOP_WITHOUT_SESSION_MS;

@@ -49,7 +49,7 @@ struct boot_job {
     bool has_last_run;        /* A directory has that file. */
     struct last_run last_run; /* What all directories have in common. */
     struct duplicates_report duplicates;
-    char unnamed[FS_PATH_MAX / 2]; /* A directory that log.dirs no longer lists; or empty. */
+    char unnamed[FS_PATH_MAX / 2];      /* A directory that log.dirs no longer lists; or empty. */
     char unread_copy[FS_PATH_MAX + 64]; /* A copy of the metadata and its error; or empty. */
     bool is_log_intact;
     bool is_log_new; /* All directories are new and empty, or on a replaced disk. */
@@ -82,7 +82,7 @@ struct dir_file_job {
     struct job job;
     enum dir_file_kind kind;
     uint32_t number;
-    bool is_stale; /* It must be written again. */
+    bool is_stale;  /* It must be written again. */
     bool is_closed; /* DIR_FILE_START: the directory still states that. */
     char dir[FS_PATH_MAX];
     int32_t node_id;
@@ -170,6 +170,8 @@ struct link {
     struct node_dial session_dial; /* Their authentication. */
     struct node_dial stream_dial;
     bool stream_is_paused;
+    uint64_t stream_owed_ms;     /* Since when it is behind and silent; 0: it is not. */
+    uint32_t stream_stall_count; /* Streams that were given up since metadata last arrived. */
     uint64_t leader_term;
     uint64_t dialed_ms;
 
@@ -214,7 +216,7 @@ struct link {
     uint64_t stop_by_ms;   /* Deadline of the stop; extended while there is a session. */
     uint64_t stop_last_ms; /* The final deadline of the stop. */
     bool is_halted;
-    bool is_refused; /* The configuration is the reason of the halt. */
+    bool is_refused;           /* The configuration is the reason of the halt. */
     struct crash_list crashes; /* Its own, and those of the controllers that it has talked to. */
     struct arena scratch;
 };
@@ -302,6 +304,9 @@ uint64_t link_heartbeat_pause_ms(const struct link *l);
 /* These two return false if the message does not continue the stream. The caller disconnects. */
 MUST_USE bool link_on_records(struct link *l, const struct rpc_msg *msg);
 MUST_USE bool link_on_chunk(struct link *l, const struct rpc_msg *msg);
+/* Takes the reply to the heartbeat of `sent_ms`. False: the stream has stalled, and the caller
+ * disconnects. */
+MUST_USE bool link_on_commit_index(struct link *l, uint64_t commit_index, uint64_t sent_ms);
 void link_close_stream(struct link *l);
 
 /* ---- requests.c: requests of the shards to the controllers ---- */

@@ -3,15 +3,41 @@
 #include <string.h>
 
 #include "broker/controller_link/state.h"
+#include "common/base/backoff.h"
 #include "proto/kafka/kafka_batch.h"
+
+#define STALL_MAX_MS 60000
 
 void link_close_stream(struct link *l)
 {
     if (l->stream != 0) env_close(l->env, l->stream, false);
     l->stream = 0;
     l->stream_is_paused = false;
+    l->stream_owed_ms = 0;
     buf_unref(l->chunks);
     l->chunks = NULL;
+}
+
+/* The broker writes to the stream only after it has read from it. So it gets no error if the other
+ * end is gone, and the session may outlive that. */
+bool link_on_commit_index(struct link *l, uint64_t commit_index, uint64_t sent_ms)
+{
+    if (commit_index <= l->received_index || l->stream_is_paused) {
+        l->stream_owed_ms = 0;
+        return true;
+    }
+    if (l->stream_owed_ms == 0) l->stream_owed_ms = env_now_ms(l->env);
+    /* The limit grows, so that a large frame also gets through a slow network. A pause of this
+     * process after the heartbeat does not count. */
+    uint64_t limit_ms = backoff_ms(l->session_ms, STALL_MAX_MS, l->stream_stall_count);
+    if (sent_ms < l->stream_owed_ms + limit_ms) return true;
+
+    log_warn(l->env,
+             "the metadata stream has been silent for %" PRIu64 " ms at index %" PRIu64
+             " of %" PRIu64 ": reconnecting",
+             sent_ms - l->stream_owed_ms, l->received_index, commit_index);
+    l->stream_stall_count++;
+    return false;
 }
 
 bool link_on_records(struct link *l, const struct rpc_msg *msg)
@@ -33,6 +59,7 @@ bool link_on_records(struct link *l, const struct rpc_msg *msg)
     }
     l->received_index = last;
     l->received_term = term;
+    l->stream_stall_count = 0;
     link_post_records(l, msg->records.first_index, msg->records.batches);
     return true;
 }
@@ -59,6 +86,7 @@ bool link_on_chunk(struct link *l, const struct rpc_msg *msg)
 
     l->received_index = l->chunks_index;
     l->received_term = l->chunks_term;
+    l->stream_stall_count = 0;
     link_post_snapshot(l);
     buf_unref(l->chunks);
     l->chunks = NULL;
