@@ -87,12 +87,21 @@ static void maybe_request_checkpoint(struct partition *p)
     if (!is_covered && p->replica.high_watermark > base) p->host->has_new_segment = true;
 }
 
+/* Returns whether a mirror may wait for this event: a follower's first fetch in the epoch, or any
+ * fetch during a rewind. The step records the fetch, so this precedes it. */
+static bool is_awaited_fetch(const struct partition *p, const struct replica_event *event)
+{
+    if (event->kind != REPLICA_FETCHED || !partition_is_mirrored(p)) return false;
+
+    const struct replica_peer *peer = replica_peer_find(&p->replica, event->fetched.id);
+    return partition_is_rewinding(p) || (peer != NULL && !peer->has_fetched);
+}
+
 /* Returns whether the step may have ended a wait of the mirror's fetcher (write/mirrored.h). */
 static bool concerns_mirror(const struct partition *p, const struct replica_event *event,
                             const struct replica_effects *effects)
 {
     if (!partition_is_mirrored(p) || !partition_leads(p)) return false;
-    if (partition_is_rewinding(p) && event->kind == REPLICA_FETCHED) return true;
     return effects->watermark_moved || event->kind == REPLICA_ASSIGN ||
            event->kind == REPLICA_ANSWERED;
 }
@@ -123,6 +132,7 @@ void partition_step(struct partition *p, struct replica_event *event)
     event->assigned = journal_assigned(p->journal);
     ticks_add(p);
     followers_before_step(p);
+    if (is_awaited_fetch(p, event)) partition_mark_changed(p);
     recorder_before_step(p, event);
     replica_step(&p->replica, event, &effects);
     recorder_after_step(p, event, &effects);

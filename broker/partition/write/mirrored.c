@@ -58,10 +58,22 @@ static bool has_late_follower(const struct replica *r, uint64_t now_ms)
     return false;
 }
 
+/* The epochs are the source's, so they show a follower's uncommitted tail only until this log has
+ * those offsets again. The core learns of a fetch only if the follower's log does not diverge. */
+static bool may_have_tail_in_isr(const struct replica *r)
+{
+    for (uint32_t i = 0; i < r->peer_count; i++) {
+        if (id_set_has(&r->isr, r->peers[i].id) && !r->peers[i].has_fetched) return true;
+    }
+    return false;
+}
+
 bool mirrored_can_append(const struct partition *p)
 {
     const struct replica *r = &p->replica;
     if (!is_writable(p) || !replica_has_min_isr(r) || r->handover != HANDOVER_NONE) return false;
+    /* The source may have compacted a value of that tail, and its tombstone (DESIGN 17.9). */
+    if (may_have_tail_in_isr(r)) return false;
 
     int64_t end = journal_assigned(p->journal);
     if (r->high_watermark == end) return true;

@@ -12,7 +12,8 @@
 #include "broker/partition/storage/source_start.h"
 
 /* Returns whether this replica leads and takes batches now. It waits during a handover, on a full
- * disk, and while its followers or its writes are too far behind. */
+ * disk, until each follower in the ISR has fetched in its epoch, and while its followers or its
+ * writes are too far behind. */
 bool mirrored_can_append(const struct partition *p);
 
 struct mirrored_position {
