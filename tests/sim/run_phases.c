@@ -19,6 +19,7 @@
 #define DRAIN_MAX_MS 90000u
 #define STORE_READS_MAX 1000u        /* Of one reader, one after the other. */
 #define SMALL_RESPONSES_BYTES 16000u /* For all responses of a broker. */
+#define MEMORY_WAIT_MS 500u          /* The longest wait of a client's fetch. */
 #define TURNS_MAX 3u                 /* Readers take turns in a small cache. */
 #define FULL_MAX_MS                                                              \
     180000u /* A single slow producer may need over a minute for all partitions. \
@@ -293,7 +294,14 @@ static bool is_slowed_by_small_responses(const struct run *r)
 
 static bool drain(struct run *r)
 {
-    uint64_t max_ms = reading_max_ms(r) * (is_slowed_by_small_responses(r) ? 2 : 1);
+    uint64_t max_ms = reading_max_ms(r);
+    if (is_slowed_by_small_responses(r)) {
+        max_ms *= 2;
+        /* The waiting fetch of an idle client can fill the memory. Each other fetch then waits
+         * for its end (broker/net/pressure.h), and the backlog grows with the length of the run. */
+        if (r->share_admin != NULL)
+            max_ms += share_outcomes_batches_left(&r->oracles.share) * MEMORY_WAIT_MS;
+    }
     return run_until(r, run_is_drained, max_ms, "[liveness] draining");
 }
 

@@ -548,6 +548,22 @@ bool share_outcomes_is_drained(struct share_history *s, char *why, size_t size)
     return true;
 }
 
+uint64_t share_outcomes_batches_left(struct share_history *s)
+{
+    uint64_t count = 0;
+    for (uint32_t g = 0; g < s->history->cluster->options.share_group_count; g++) {
+        for (uint32_t part = 0; part < s->history->part_count; part++) {
+            const struct topic_info *t = topic_of(s->history, part);
+            if (topic_is_internal(t) || meta_topic_by_id(s->image, t->id) == NULL) continue;
+            const struct part_info *log = &s->history->parts[part];
+            int64_t start = share_history_part(s, g, part)->start_offset;
+            for (uint64_t i = 0; i < log->batch_count; i++)
+                count += log->batches[i].last_offset >= start;
+        }
+    }
+    return count;
+}
+
 void share_outcomes_final_check(struct share_history *s)
 {
     const struct share_outcomes *o = s->outcomes;

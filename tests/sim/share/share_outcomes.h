@@ -23,6 +23,8 @@ void share_outcomes_batch(struct share_history *s, uint32_t part, struct slice b
 
 /* True if every record of every topic is done. Otherwise `why` names one that is not. */
 bool share_outcomes_is_drained(struct share_history *s, char *why, size_t size);
+/* Returns the committed batches from the start offsets on, summed over the groups. */
+uint64_t share_outcomes_batches_left(struct share_history *s);
 
 /* The checks that need all responses. Call it when the members have stopped. */
 void share_outcomes_final_check(struct share_history *s);
