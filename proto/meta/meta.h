@@ -129,8 +129,8 @@ struct meta_mirror_log {
     uint32_t version;      /* Counts the changes. A record with 0 changes nothing. */
     bool is_unproved;      /* It may have missed a tombstone or a marker. */
     bool is_recopying;     /* Its rewind goes to recopy_offset, and is no divergence. */
-    uint32_t recopy_count; /* Of the whole log, since the last proof or requested rewind. */
-    int64_t recopy_offset;
+    uint32_t recopy_count; /* Since the last proof or requested rewind. Above 0: it may be short. */
+    int64_t recopy_offset; /* After the rewind: the log ends there or later. */
     int64_t known_end;     /* The offsets below it were copied once, or are counted as skipped. */
     uint32_t gap_count;    /* Ranges that retention has deleted first, and nobody has accepted. */
     int64_t skipped_count; /* Their offsets. */

@@ -15,6 +15,7 @@
  * at once. The others wait for an idle source. Each saves the log, so their number is limited. */
 #define PROMPT_RECOPIES_MAX 2
 #define RECOPIES_MAX 5
+#define RECOPY_CHECK_MS 1000
 #define IDLE_MIN_MS 1000u
 #define IDLE_MAX_MS 30000u
 #define DOUBT_SIZE 1024
@@ -208,12 +209,27 @@ static void maybe_recopy(struct mirror_fetch *f)
                      journal_assigned(p->journal));
 }
 
+/* A new copy that needs no proof ends when the offsets of the old one are committed. */
+static void maybe_end_recopy(struct mirror_fetch *f)
+{
+    const struct meta_mirror_log *log = fetch_log_of(f);
+    if (log->recopy_count == 0 || log->is_unproved || f->basis.state != MIRROR_COPYING) return;
+    if (f->proposal != FETCH_PROPOSAL_NONE || f->question.is_open) return;
+
+    if (f->partition->replica.high_watermark >= log->known_end) {
+        proposals_report(f, MIRROR_REPORT_PROOF, 0, 0);
+    } else {
+        rereads_wake_at(f, fetch_now_ms(f->topic->mirror) + RECOPY_CHECK_MS);
+    }
+}
+
 void proof_advance(struct mirror_fetch *f)
 {
     struct partition *p = f->partition;
     if (p->state != PARTITION_READY) return;
 
     follow_truncation(f);
+    maybe_end_recopy(f);
     if (!fetch_is_active(f) || fetch_is_rewinding(f)) return;
     /* The source's setting was lower than the one that had been copied. */
     if (f->trusted_ms > window_ms(f) && f->proof != FETCH_PROOF_MISSED) {

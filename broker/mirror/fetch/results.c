@@ -103,7 +103,8 @@ static void maybe_end_rewind(struct mirror_fetch *f)
         offset = lower;
     }
     proposals_add(f, FETCH_PROPOSAL_REWIND, offset);
-    f->proposed_end = fetch_log_of(f)->known_end;
+    f->proposed_end =
+        offset == MIRROR_REWIND_DONE ? p->replica.high_watermark : fetch_log_of(f)->known_end;
     /* The start of a tiered log is in the metadata, and does not decrease. */
     f->is_emptied = !partition_is_tiered(p) && partition_log_start(p) >= f->basis.rewind_offset;
 }

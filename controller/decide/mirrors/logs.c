@@ -71,8 +71,9 @@ static const char *apply_report(const struct meta_image *image, struct meta_mirr
         return "skips offsets that retention has deleted before they were copied";
     case MIRROR_REPORT_DOUBT: log->is_unproved = true; return "may have missed a tombstone";
     case MIRROR_REPORT_PROOF:
-        log->is_unproved = false;
         log->recopy_count = 0;
+        if (!log->is_unproved) return "has been copied again";
+        log->is_unproved = false;
         return "has missed no tombstone";
     case MIRROR_REPORT_LOST_TOMBSTONE:
     case MIRROR_REPORT_LOST_MARKER: break;
@@ -261,6 +262,16 @@ static void keep_own_records(struct meta_mirror_log *log, const struct meta_mirr
     if (p->offset < log->own_end) log->own_end = p->offset;
 }
 
+/* A cut can remove the whole log. `end` is the leader's high watermark after it. */
+static void end_rewind(struct meta_mirror_log *log, int64_t cut, int64_t end)
+{
+    if (cut >= 0 && end >= 0 && (log->is_recopying || end < cut)) {
+        log->recopy_offset = lower(cut, end);
+        if (log->recopy_count == 0) log->recopy_count = 1;
+    }
+    log->is_recopying = false;
+}
+
 struct meta_mirror_log mirror_log_after_rewind(const struct meta_image *image,
                                                const struct meta_topic *topic,
                                                const struct alter_mirror_partition *p)
@@ -284,7 +295,7 @@ struct meta_mirror_log mirror_log_after_rewind(const struct meta_image *image,
         if (p->offset >= 0) link_at_cut(&log, state, p);
     }
     if (p->offset == MIRROR_REWIND_DONE) {
-        log.is_recopying = false;
+        end_rewind(&log, topic->mirror->rewind_offsets[p->partition], p->end_offset);
     } else if (log.is_recopying) {
         if (p->offset < log.recopy_offset) log.recopy_offset = p->offset;
     } else {
@@ -330,17 +341,29 @@ void mirror_log_on_election(const struct meta_image *image, const struct meta_to
 
 /* ---- Promotions ---- */
 
+/* Returns whether the log may have lost records since a command read its end in that epoch. */
+static bool is_cut_since(const struct meta_topic *topic, uint32_t number, int32_t leader_epoch)
+{
+    const struct meta_mirror_log *log = &topic->mirror->logs[number];
+    const struct histories all = meta_histories(&topic->partitions[number]);
+    return leader_epoch < log->cut_epoch || leader_epoch < log->outdated_epoch ||
+           history_kept_end(&all, leader_epoch) < INT64_MAX;
+}
+
 /* Returns the end of a log that is shorter than it once was, or a lower offset. -1: it is not. */
-static int64_t short_end(const struct meta_topic *topic, uint32_t number,
-                         struct alter_mirror_partition_array ends)
+static int64_t short_end(const struct meta_image *image, const struct meta_topic *topic,
+                         uint32_t number, struct alter_mirror_partition_array ends)
 {
     const struct meta_mirror_log *log = &topic->mirror->logs[number];
     const struct alter_mirror_partition *p = ends.items;
     bool is_given = number < (uint32_t)ends.count && p[number].partition == (int32_t)number;
     int64_t end = is_given ? p[number].offset : -1;
     bool is_cutting = log->is_recopying && meta_mirror_rewind_offset(topic, (int32_t)number) >= 0;
-    bool may_be_short = is_cutting || (end < 0 && log->recopy_count > 0);
-    if (may_be_short && (end < 0 || end > log->recopy_offset)) end = log->recopy_offset;
+    bool is_known = end >= 0 && !is_cut_since(topic, number, p[number].leader_epoch);
+    bool may_be_short = is_cutting || (!is_known && log->recopy_count > 0);
+    /* The leader has not yet told whether the cut has removed the whole log. */
+    int64_t lowest = is_cutting && is_compacted(image, topic) ? 0 : log->recopy_offset;
+    if (may_be_short && (end < 0 || end > lowest)) end = lowest;
     return end >= 0 && end < log->known_end ? end : -1;
 }
 
@@ -349,12 +372,12 @@ void mirror_logs_on_promotion(const struct meta_image *image, const struct meta_
 {
     const struct meta_mirror_topic *m = topic->mirror;
     bool has_short = false;
-    for (uint32_t i = 0; i < m->cut_count; i++) has_short |= short_end(topic, i, ends) >= 0;
+    for (uint32_t i = 0; i < m->cut_count; i++) has_short |= short_end(image, topic, i, ends) >= 0;
     if (!has_short || CANARY(mirror_promotes_ahead)) return;
 
     /* The cuts of a topic share one time, and groups may have passed those of an ended rewind. */
     for (uint32_t i = 0; i < m->cut_count; i++) {
-        int64_t cut = short_end(topic, i, ends), old = m->cut_offsets[i];
+        int64_t cut = short_end(image, topic, i, ends), old = m->cut_offsets[i];
         if (m->state == MIRROR_REWINDING && old >= 0 && (cut < 0 || old < cut)) cut = old;
         if (cut < 0 && old < 0) continue;
 

@@ -49,7 +49,7 @@ enum mirror_action {
 enum mirror_report {
     MIRROR_REPORT_GAP = 1, /* The offsets from end_offset to before `offset` are not copied. */
     MIRROR_REPORT_DOUBT = 2,
-    MIRROR_REPORT_PROOF = 3,
+    MIRROR_REPORT_PROOF = 3, /* Of a proved log: its new copy has reached known_end. */
     /* The log, which ends at end_offset, is copied again from `offset` on. */
     MIRROR_REPORT_LOST_TOMBSTONE = 4,
     MIRROR_REPORT_LOST_MARKER = 5,
@@ -66,7 +66,8 @@ enum mirror_report {
     F(T, STR,    key,   0, ANY, 0)       \
     F(T, NBYTES, value, 0, ANY, NIL) /* Text. A trust store can be longer than a string. */
 
-/* history_id: the source's current one; 0: it has none. source_start: its log start offset. */
+/* history_id: the source's current one; 0: it has none. source_start: its log start offset.
+ * end_offset, with MIRROR_REWIND_DONE: the high watermark. Earlier releases send known_end. */
 #define ALTER_MIRROR_PARTITION(T, F, A, P, S, N) \
     F(T, I32, partition,    0, ANY, 0)           \
     F(T, I32, leader_epoch, 0, ANY, -1)          \

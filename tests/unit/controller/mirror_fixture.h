@@ -195,8 +195,9 @@ static int16_t report(enum mirror_report kind, int64_t offset, int64_t end_offse
 
 static int16_t rewind_to(int32_t number, int64_t offset)
 {
+    int64_t end = offset < 0 ? meta_mirror_rewind_offset(topic("a"), number) : 0;
     return TOPIC(MIRROR_REWIND_TO, "a",
-                 .partitions = AT({number, epoch_of("a", number), .offset = offset}));
+                 .partitions = AT({number, epoch_of("a", number), offset, .end_offset = end}));
 }
 
 /* Three brokers, the ordinary topic "t", and the mirror "m" with the topic "a". */

@@ -336,6 +336,24 @@ Test(mirrors, a_new_copy_rewinds_one_partition_and_keeps_the_cuts)
     cr_expect(log->recopy_count == 0 && log->is_unproved);
 }
 
+Test(mirrors, a_promotion_during_the_cut_of_a_compacted_log_expects_an_empty_one)
+{
+    cr_assert(report(MIRROR_REPORT_LOST_MARKER, 22, 24, 0) == 0 && rewind_to(1, 22) == 0);
+    cr_assert_eq(TOPIC(MIRROR_PROMOTE, "a", .ends_cut = true), 0);
+    cr_expect_eq(topic("a")->mirror->cut_offsets[1], 0);
+}
+
+Test(mirrors, a_promotion_ignores_an_end_from_before_a_new_copy)
+{
+    int32_t epoch = epoch_of("a", 1);
+    cr_assert(report(MIRROR_REPORT_LOST_TOMBSTONE, 0, 90, 0) == 0 && rewind_to(1, 0) == 0);
+    cr_assert_eq(rewind_to(1, MIRROR_REWIND_DONE), 0);
+    cr_assert_eq(TOPIC(MIRROR_PROMOTE, "a",
+                       .partitions = AT({0, epoch, .offset = 5}, {1, epoch, .offset = 90})),
+                 0);
+    cr_expect(topic("a")->mirror->cut_offsets[0] == -1 && topic("a")->mirror->cut_offsets[1] == 0);
+}
+
 /* Returns whether the controller takes a manifest of a-1 from that leader epoch. */
 static bool takes_upload(int32_t leader_epoch)
 {
@@ -379,6 +397,9 @@ Test(mirrors, nor_is_one_from_before_the_rewind_for_a_marker)
 Test(mirrors, a_failover_during_a_new_copy_lowers_group_offsets_to_its_lowest_cut)
 {
     const struct meta_topic *t = topic("a");
+    cr_assert_eq(TOPIC(MIRROR_FOLLOW, "a", .partition_count = 2, .source_topic_id = {{5}},
+                       .configs = SETTINGS(SET("cleanup.policy", "delete"))),
+                 0);
     cr_assert_eq(report(MIRROR_REPORT_LOST_MARKER, 22, 24, 0), 0);
     cr_assert_eq(rewind_to(1, 20), 0);
     cr_assert_eq(TOPIC(MIRROR_PROMOTE, "a"), KAFKA_OFFSET_NOT_AVAILABLE);

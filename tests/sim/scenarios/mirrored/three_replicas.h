@@ -158,4 +158,14 @@ static inline void copy_compacted(void)
     cr_assert_eq(journal_cleaned(replica(2)->journal), 20);
 }
 
+/* The leader has found a missed tombstone. The new copy has the offsets from 10 to `end`. */
+static inline void copy_again(int64_t end)
+{
+    alter(MIRROR_REPORT, 0);
+    if (leader()->mirror.rewind_offset == MIRROR_REWIND_UNKNOWN) alter(MIRROR_REWIND_TO, 0);
+    await_rewind();
+    copy(10, end, 3);
+    settle_for(SETTLE_MS);
+}
+
 #endif
