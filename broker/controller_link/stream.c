@@ -4,6 +4,7 @@
 
 #include "broker/controller_link/state.h"
 #include "common/base/backoff.h"
+#include "common/base/canary.h"
 #include "proto/kafka/kafka_batch.h"
 
 #define STALL_MAX_MS 60000
@@ -22,7 +23,7 @@ void link_close_stream(struct link *l)
  * end is gone, and the session may outlive that. */
 bool link_on_commit_index(struct link *l, uint64_t commit_index, uint64_t sent_ms)
 {
-    if (commit_index <= l->received_index || l->stream_is_paused) {
+    if (commit_index <= l->received_index || l->stream_is_paused || CANARY(push_skips)) {
         l->stream_owed_ms = 0;
         return true;
     }

@@ -285,7 +285,7 @@
     X(push_uncommitted, DEFAULT, \
       2, "brokers receive uncommitted decisions") \
     X(push_skips, DEFAULT, \
-      4, "the metadata stream to the brokers skips decisions") \
+      4, "the metadata stream skips decisions, and a broker waits for them") \
     X(delete_early, DEFAULT, \
       18, "a deleted topic's files are removed while it is still restorable") \
     X(forget_watermark, DEFAULT, \
