@@ -21,6 +21,10 @@ struct change_work {
     int64_t *removed; /* Segments to remove, newest first, so that a crash leaves no gap. */
     uint32_t removed_count;
     uint32_t keep_count; /* How many of the newest of them are kept as whole segments. */
+    /* A reset renames its oldest segment, unless that has gone to the quarantine. */
+    bool reuses_oldest;
+    int64_t oldest;       /* Its base offset, which changes with its name. */
+    int64_t first_offset; /* journal_options.first_offset */
     struct new_entry entry;
     struct contents c; /* The new active segment. */
     bool is_indexed;   /* The indexes of `c` are in memory. */
@@ -84,15 +88,53 @@ static int keep_segments(struct change_work *x, struct fs *fs)
 
 static int remove_segments(struct change_work *x, struct fs *fs)
 {
-    for (uint32_t i = 0; i < x->removed_count; i++) {
+    uint32_t count = x->removed_count - (x->reuses_oldest ? 1 : 0);
+    for (uint32_t i = 0; i < count; i++) {
         int rc = files_remove_segment(fs, x->w.dir, x->removed[i]);
         if (rc < 0) return work_fail(&x->w, rc, "cannot remove a segment of %s", x->w.dir);
     }
-    if (x->removed_count == 0 && !x->sync) return 0;
+    if (count == 0 && !x->sync) return 0;
     /* A removed segment must not reappear after a power failure, after batches that are written
      * later. */
     int rc = files_sync_names(fs, x->w.dir, x->sync_parent);
     return rc < 0 ? work_fail(&x->w, rc, "cannot sync directory %s", x->w.dir) : 0;
+}
+
+static int rename_oldest(struct change_work *x, struct fs *fs, int64_t base)
+{
+    CHECK(x->reuses_oldest);
+    if (x->oldest == base) return 0;
+
+    struct path from = files_segment(x->w.dir, x->oldest, ".log");
+    int rc = fs->ops->rename(fs, from.text, files_segment(x->w.dir, base, ".log").text);
+    x->is_disk_full = rc == -ERR_FULL;
+    x->oldest = base;
+    return rc < 0 ? work_fail(&x->w, rc, "cannot rename %s", from.text) : 0;
+}
+
+/* Turns the only segment into that of a new log, which needs no snapshot. Removing it would leave a
+ * directory without a segment after a crash or on a full disk, and the owner takes that for a
+ * loss. */
+static int empty_oldest(struct change_work *x, struct fs *fs)
+{
+    int64_t base = x->oldest;
+    struct path path = files_segment(x->w.dir, base, ".log");
+    struct file *file = NULL;
+    int rc = files_remove_indexes(fs, x->w.dir, base);
+    if (rc == 0) rc = fs->ops->open(fs, path.text, FS_READ | FS_WRITE, &file);
+    x->reuses_oldest = rc != -ERR_ABSENT;
+    if (rc == 0) rc = fs->ops->truncate(fs, file, 0);
+    /* The batches must not reappear under the new name after a power failure. */
+    if (rc == 0) rc = fs->ops->sync(fs, file);
+    if (file != NULL) fs->ops->close(fs, file);
+    if (rc < 0 && x->reuses_oldest) return work_fail(&x->w, rc, "cannot truncate %s", path.text);
+
+    rc = x->reuses_oldest ? rename_oldest(x, fs, x->first_offset) : 0;
+    if (rc < 0) return rc;
+
+    rc = snapshots_remove(fs, x->w.dir, base);
+    if (rc == 0) rc = files_sync_names(fs, x->w.dir, x->sync_parent);
+    return rc < 0 ? work_fail(&x->w, rc, "cannot remove the files of %s", path.text) : 0;
 }
 
 /* Sets x->c to the part of the segment that remains. */
@@ -156,7 +198,9 @@ static int open_new_active(struct change_work *x, struct fs *fs)
     struct path path = files_segment(x->w.dir, x->c.base, ".log");
     int rc = 0;
     if (x->file == NULL) {
-        rc = fs->ops->open(fs, path.text, FS_READ | FS_WRITE | FS_CREATE, &x->file);
+        unsigned mode = FS_READ | FS_WRITE;
+        if (!x->reuses_oldest) mode |= FS_CREATE;
+        rc = fs->ops->open(fs, path.text, mode, &x->file);
         x->is_disk_full = rc == -ERR_FULL && x->change.kind == CHANGE_RESET;
         if (rc < 0) return work_fail(&x->w, rc, "cannot open %s", path.text);
     }
@@ -226,7 +270,9 @@ static void change_run(struct fs *fs, struct job *job)
     int commit_rc = quarantine_commit(fs, &x->entry);
     if (rc == 0) rc = check_kept(x, commit_rc);
     if (rc == 0) rc = remove_segments(x, fs);
+    if (rc == 0 && x->reuses_oldest) rc = empty_oldest(x, fs);
     if (rc == 0 && x->snapshot.bytes != NULL) rc = replace_snapshots(x, fs);
+    if (rc == 0 && x->reuses_oldest) rc = rename_oldest(x, fs, x->c.base);
     /* After the removals, because the first segment of a reset log may have the name of a removed
      * one. */
     if (rc == 0 && x->change.kind == CHANGE_RESET) rc = open_new_active(x, fs);
@@ -400,6 +446,11 @@ void change_begin(struct journal *j)
     } else {
         x->c = contents_of(x->change.offset);
         choose_kept(j, x);
+        x->reuses_oldest = true;
+        x->oldest = j->segments[0]->c.base;
+        x->first_offset = j->first_offset;
+        /* A pending send must not read the bytes that will be overwritten. */
+        if (j->segments[0]->file != NULL) env_revoke(j->env, j->segments[0]->file);
         x->snapshot = j->reset_snapshot;
         j->reset_snapshot = (struct snapshot_bytes){0};
     }

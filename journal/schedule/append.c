@@ -63,6 +63,7 @@ struct journal *journal_open(struct env *env, const struct journal_options *opti
     j->plain_max_bytes = options->plain_max_bytes > 0 ? options->plain_max_bytes : PLAIN_MAX_BYTES;
     j->dirty = options->dirty;
     take_limits(j, options);
+    j->first_offset = options->first_offset;
     j->sync_writes = options->sync_writes;
     j->allocate_bytes = options->allocate_bytes;
     j->owner = options->owner;

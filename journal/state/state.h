@@ -117,7 +117,7 @@ struct written_mark {
 struct lookup {
     int64_t offset; /* The requested offset; -1: unused entry. */
     int64_t segment_base;
-    uint64_t at; /* The first batch that ends past `offset` begins here or later. */
+    uint64_t at;        /* The first batch that ends past `offset` begins here or later. */
     int64_t offset_min; /* The batch at `at` does not begin below it. */
     /* Base offset of that batch. Valid, like the fields below, only if first_size > 0. */
     int64_t first_offset;
@@ -135,8 +135,8 @@ enum change_kind { CHANGE_NONE, CHANGE_TRUNCATE, CHANGE_RESET };
 struct change {
     enum change_kind kind;
     int64_t offset;
-    int32_t last_epoch;  /* Last leader epoch of the log before the truncation. */
-    int64_t keep_from;   /* The records from here on go to the quarantine; INT64_MAX: none. */
+    int32_t last_epoch; /* Last leader epoch of the log before the truncation. */
+    int64_t keep_from;  /* The records from here on go to the quarantine; INT64_MAX: none. */
     struct quarantine_cause cause;
     int64_t last_stable; /* When the job began. */
 };
@@ -180,6 +180,7 @@ struct journal {
     int64_t segment_ms;
     int64_t segment_jitter_ms;
     int64_t delete_delay_ms;
+    int64_t first_offset; /* journal_options.first_offset */
     uint64_t rolled_ms;
     uint64_t name_check_ms; /* From then on, a write checks that its file still has its name. */
     bool has_old_timestamps;
@@ -255,9 +256,9 @@ struct journal {
     bool may_have_gaps;                /* Other than those of its passes since it was opened. */
     bool is_clean_held;                /* journal_clean_is_held(). */
     bool is_swapping;
-    int fail_rc;          /* journal_fail_rc(). */
+    int fail_rc;                     /* journal_fail_rc(). */
     struct log_statement *statement; /* journal_statement(). Owned. NULL: it is empty. */
-    bool is_uncleanable;  /* A batch is corrupt; the log is not compacted until it is gone. */
+    bool is_uncleanable; /* A batch is corrupt; the log is not compacted until it is gone. */
     char *clean_report;
     bool clean_was_full; /* journal_clean_was_full(). */
     uint64_t clean_free_bytes;

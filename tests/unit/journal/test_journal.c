@@ -1,5 +1,6 @@
 /* Appending, writing and reading. */
 #include <criterion/criterion.h>
+#include <glob.h>
 #include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -744,15 +745,64 @@ Test(journal, a_crash_while_a_log_is_being_kept_loses_nothing)
     }
 }
 
-/* Returns the error of a reset on such a disk. */
+static bool has_segment(void)
+{
+    glob_t found;
+    bool has_any = glob(rig_path(r, "*.log"), 0, NULL, &found) == 0;
+    globfree(&found);
+    return has_any;
+}
+
+/* The owner takes a directory without a segment for a loss. */
+Test(journal, an_interrupted_reset_leaves_a_segment)
+{
+    for (uint32_t batches = 0; batches <= 20; batches += 20) {
+        bool is_done = false;
+        for (uint32_t names = 1; !is_done; names++) {
+            r->options.segment_bytes = 1000;
+            rig_open(r);
+            journal_reset(r->j, 30);
+            rig_run_all(r);
+            rig_fill(r, batches, 3, 50);
+            r->disk.names_left = names;
+            journal_reset(r->j, 900);
+            rig_run_all(r);
+            is_done = journal_state_of(r->j) == JOURNAL_OPEN;
+            rig_kill(r);
+            cr_assert(has_segment(), "after %u names", names);
+
+            r->disk.names_left = 0;
+            rig_open(r);
+            cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_error(r->j));
+            int64_t start = journal_start(r->j), end = journal_written(r->j);
+            cr_assert(IMPLIES(is_done, start == 900));
+            cr_assert(IMPLIES(start != 30, end == start));
+            if (end > start) read_through(start, end, 1 << 20);
+            rig_end();
+            rig_begin();
+        }
+    }
+}
+
+Test(journal, a_reset_needs_no_new_segment)
+{
+    rig_open(r);
+    r->disk.create_rc = -ERR_FULL;
+    journal_reset(r->j, 16);
+    rig_run_all(r);
+    cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_error(r->j));
+    cr_assert(rig_exists(r, "00000000000000000016.log"));
+    cr_assert_not(rig_exists(r, "00000000000000000000.log"));
+}
+
+/* Returns the error of a reset on such a disk. It creates a segment only if it keeps all others. */
 static int fail_rc_of_a_reset(int create_rc, int sync_rc)
 {
     rig_open(r);
     rig_fill(r, 10, 1, 50);
     r->disk.create_rc = create_rc;
     r->disk.sync_rc = sync_rc;
-    journal_reset(r->j, 900);
-    rig_run_all(r);
+    reset_keeping(900, create_rc != 0 ? 0 : INT64_MAX);
     cr_assert_eq(journal_state_of(r->j), JOURNAL_FAILED);
     return journal_fail_rc(r->j);
 }

@@ -366,7 +366,8 @@ Test(journal_snapshots, a_reset_creates_no_segment_before_its_snapshot_is_stored
     fill(60, 1);
     struct built_snapshot *built = build(120);
     r->disk.create_rc = -ERR_IO;
-    journal_reset_to_snapshot(r->j, 120, INT64_MAX, (struct quarantine_cause){0}, bytes_of(built));
+    struct quarantine_cause cause = {"of a test", true, -1}; /* No segment is left to rename. */
+    journal_reset_to_snapshot(r->j, 120, 0, cause, bytes_of(built));
     built_snapshot_free(built);
     rig_run_all(r);
     cr_assert_eq(journal_state_of(r->j), JOURNAL_FAILED);
