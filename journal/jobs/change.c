@@ -100,6 +100,8 @@ static int remove_segments(struct change_work *x, struct fs *fs)
     return rc < 0 ? work_fail(&x->w, rc, "cannot sync directory %s", x->w.dir) : 0;
 }
 
+/* The new name is synced. Under the old one, later batches would seem to follow a gap that
+ * compaction has left. */
 static int rename_oldest(struct change_work *x, struct fs *fs, int64_t base)
 {
     CHECK(x->reuses_oldest);
@@ -109,25 +111,34 @@ static int rename_oldest(struct change_work *x, struct fs *fs, int64_t base)
     int rc = fs->ops->rename(fs, from.text, files_segment(x->w.dir, base, ".log").text);
     x->is_disk_full = rc == -ERR_FULL;
     x->oldest = base;
+    if (rc == 0) rc = files_sync_names(fs, x->w.dir, false);
     return rc < 0 ? work_fail(&x->w, rc, "cannot rename %s", from.text) : 0;
+}
+
+/* A file with batches is replaced, not truncated: a send on another shard, an upload or a hard link
+ * may still use it. */
+static int ensure_empty(struct fs *fs, const struct path *path)
+{
+    struct fs_status status;
+    int rc = fs->ops->path_status(fs, path->text, &status);
+    if (rc < 0) return rc;
+    if (status.size_bytes > 0) return fs_replace_file(fs, path->text, "", 0);
+    /* An earlier truncation may not be synced. Its batches must not reappear under the new name. */
+    return files_sync(fs, path);
 }
 
 /* Turns the only segment into that of a new log, which needs no snapshot. Removing it would leave a
  * directory without a segment after a crash or on a full disk, and the owner takes that for a
- * loss. */
+ * loss. It is removed only if it has batches and no file can be created. */
 static int empty_oldest(struct change_work *x, struct fs *fs)
 {
     int64_t base = x->oldest;
     struct path path = files_segment(x->w.dir, base, ".log");
-    struct file *file = NULL;
     int rc = files_remove_indexes(fs, x->w.dir, base);
-    if (rc == 0) rc = fs->ops->open(fs, path.text, FS_READ | FS_WRITE, &file);
-    x->reuses_oldest = rc != -ERR_ABSENT;
-    if (rc == 0) rc = fs->ops->truncate(fs, file, 0);
-    /* The batches must not reappear under the new name after a power failure. */
-    if (rc == 0) rc = fs->ops->sync(fs, file);
-    if (file != NULL) fs->ops->close(fs, file);
-    if (rc < 0 && x->reuses_oldest) return work_fail(&x->w, rc, "cannot truncate %s", path.text);
+    if (rc == 0) rc = ensure_empty(fs, &path);
+    x->reuses_oldest = rc == 0;
+    if (rc == -ERR_FULL || rc == -ERR_ABSENT) rc = files_remove_segment(fs, x->w.dir, base);
+    if (rc < 0) return work_fail(&x->w, rc, "cannot empty %s", path.text);
 
     rc = x->reuses_oldest ? rename_oldest(x, fs, x->first_offset) : 0;
     if (rc < 0) return rc;
@@ -449,8 +460,6 @@ void change_begin(struct journal *j)
         x->reuses_oldest = true;
         x->oldest = j->segments[0]->c.base;
         x->first_offset = j->first_offset;
-        /* A pending send must not read the bytes that will be overwritten. */
-        if (j->segments[0]->file != NULL) env_revoke(j->env, j->segments[0]->file);
         x->snapshot = j->reset_snapshot;
         j->reset_snapshot = (struct snapshot_bytes){0};
     }

@@ -10,6 +10,7 @@
 
 #include "common/base/check.h"
 #include "common/disk/fs_real.h"
+#include "common/text/text.h"
 #include "journal/format/files.h"
 
 /* ---- The disk ---- */
@@ -140,6 +141,7 @@ static int rig_fs_sync_path(struct fs *fs, const char *path)
     (void)path;
     disk_of(fs)->syncs++;
     disk_of(fs)->is_moved = false;
+    disk_of(fs)->has_new_name = false;
     return 0;
 }
 
@@ -165,6 +167,7 @@ static int rig_fs_rename(struct fs *fs, const char *from, const char *to)
     if (is_over(disk_of(fs))) return -ERR_IO;
     if (disk_of(fs)->is_directory_full && access(from, F_OK) == 0) return -ERR_FULL;
     disk_of(fs)->is_moved = strstr(to, "-delete") != NULL;
+    disk_of(fs)->has_new_name |= text_ends_with(to, ".log");
     return disk_of(fs)->real->ops->rename(disk_of(fs)->real, from, to);
 }
 

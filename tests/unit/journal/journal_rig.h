@@ -35,6 +35,7 @@ struct rig_fs {
     bool is_directory_full; /* Renames fail until a file is removed. */
     uint32_t names_left;    /* One more than the name changes that succeed; 0: no limit. */
     bool is_moved;          /* A directory was renamed, and its parent is not synced yet. */
+    bool has_new_name;      /* A segment was renamed, and its directory is not synced yet. */
     uint32_t early_unlinks; /* Unlinks while is_moved. */
 };
 

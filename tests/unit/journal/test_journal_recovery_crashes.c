@@ -62,3 +62,48 @@ Test(journal_recovery_crashes, a_crash_during_a_truncation_does_not_join_a_later
         }
     }
 }
+
+/* Another shard may still send the range. A reset does not wait for that. */
+Test(journal_recovery_crashes, a_reset_does_not_change_a_range_that_was_read)
+{
+    for (int create_rc = 0; create_rc >= -ERR_FULL; create_rc -= ERR_FULL) {
+        rig_open(r);
+        rig_fill(r, 2, 3, 50);
+        struct journal_range range;
+        uint8_t before[1024], after[1024];
+        size_t got = 0;
+        struct fs *fs = &r->disk.fs;
+        cr_assert_eq(journal_read(r->j, 0, 6, sizeof before, true, &range), JOURNAL_READ_OK);
+        cr_assert_eq(fs->ops->pread(fs, range.file, before, range.size, range.at, &got), 0);
+
+        r->disk.create_rc = create_rc;
+        journal_reset(r->j, 900);
+        rig_run_all(r);
+        if (create_rc == 0) rig_fill(r, 2, 4, 50);
+        cr_assert_eq(fs->ops->pread(fs, range.file, after, range.size, range.at, &got), 0);
+        cr_assert_eq(got, range.size);
+        cr_assert_arr_eq(after, before, range.size);
+        env_file_unref(&r->env, range.file);
+        rig_end();
+        rig_begin();
+    }
+}
+
+/* Under its earlier name, the segment would look as if compaction had removed the offsets. */
+Test(journal_recovery_crashes, a_power_failure_after_a_reset_leaves_no_gap)
+{
+    rig_open(r);
+    journal_reset(r->j, 900);
+    rig_run_all(r);
+    rig_fill(r, 2, 3, 50);
+    rig_kill(r);
+    struct path old = files_segment(r->options.dir, 0, ".log");
+    if (r->disk.has_new_name)
+        cr_assert_eq(rename(rig_path(r, "00000000000000000900.log"), old.text), 0);
+
+    r->options.is_complete = false;
+    rig_open(r);
+    cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_error(r->j));
+    cr_assert_eq(journal_start(r->j), 900, "the log has offsets %lld to %lld",
+                 (long long)journal_start(r->j), (long long)journal_written(r->j));
+}
