@@ -262,10 +262,11 @@ static void keep_own_records(struct meta_mirror_log *log, const struct meta_mirr
     if (p->offset < log->own_end) log->own_end = p->offset;
 }
 
-/* A cut can remove the whole log. `end` is the leader's high watermark after it. */
+/* A cut can remove the whole log. `end` is the leader's high watermark after it. An earlier release
+ * sends known_end, and would never report that the log has its old offsets again. */
 static void end_rewind(struct meta_mirror_log *log, int64_t cut, int64_t end)
 {
-    if (cut >= 0 && end >= 0 && (log->is_recopying || end < cut)) {
+    if (cut >= 0 && end >= 0 && end < log->known_end && (log->is_recopying || end < cut)) {
         log->recopy_offset = lower(cut, end);
         if (log->recopy_count == 0) log->recopy_count = 1;
     }
@@ -344,6 +345,8 @@ void mirror_log_on_election(const struct meta_image *image, const struct meta_to
 /* Returns whether the log may have lost records since a command read its end in that epoch. */
 static bool is_cut_since(const struct meta_topic *topic, uint32_t number, int32_t leader_epoch)
 {
+    if (leader_epoch < 0) return false; /* An earlier release names none. */
+
     const struct meta_mirror_log *log = &topic->mirror->logs[number];
     const struct histories all = meta_histories(&topic->partitions[number]);
     return leader_epoch < log->cut_epoch || leader_epoch < log->outdated_epoch ||
@@ -361,8 +364,10 @@ static int64_t short_end(const struct meta_image *image, const struct meta_topic
     bool is_cutting = log->is_recopying && meta_mirror_rewind_offset(topic, (int32_t)number) >= 0;
     bool is_known = end >= 0 && !is_cut_since(topic, number, p[number].leader_epoch);
     bool may_be_short = is_cutting || (!is_known && log->recopy_count > 0);
-    /* The leader has not yet told whether the cut has removed the whole log. */
-    int64_t lowest = is_cutting && is_compacted(image, topic) ? 0 : log->recopy_offset;
+    /* The cut may remove the whole log. A leader makes it before it enters the current epoch. */
+    bool is_current = end >= 0 && p[number].leader_epoch == topic->partitions[number].leader_epoch;
+    bool may_be_empty = is_cutting && !is_current && is_compacted(image, topic);
+    int64_t lowest = may_be_empty ? 0 : log->recopy_offset;
     if (may_be_short && (end < 0 || end > lowest)) end = lowest;
     return end >= 0 && end < log->known_end ? end : -1;
 }

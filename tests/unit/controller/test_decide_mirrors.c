@@ -354,6 +354,38 @@ Test(mirrors, a_promotion_ignores_an_end_from_before_a_new_copy)
     cr_expect(topic("a")->mirror->cut_offsets[0] == -1 && topic("a")->mirror->cut_offsets[1] == 0);
 }
 
+/* Offset 0 may be below the log's start, and a consumer may then continue at the end. */
+Test(mirrors, a_promotion_during_a_cut_uses_the_end_of_a_leader_that_has_made_it)
+{
+    cr_assert(report(MIRROR_REPORT_LOST_MARKER, 22, 24, 0) == 0 && rewind_to(1, 22) == 0);
+    cr_assert_eq(TOPIC(MIRROR_PROMOTE, "a", .ends_cut = true,
+                       .partitions = AT({0, -1, .offset = 5}, {1, epoch_of("a", 1), .offset = 22})),
+                 0);
+    cr_expect_eq(topic("a")->mirror->cut_offsets[1], 22);
+}
+
+Test(mirrors, a_promotion_uses_the_end_of_an_earlier_release_which_names_no_epoch)
+{
+    cr_assert(report(MIRROR_REPORT_LOST_TOMBSTONE, 0, 90, 0) == 0 && rewind_to(1, 0) == 0);
+    cr_assert_eq(rewind_to(1, MIRROR_REWIND_DONE), 0);
+    cr_assert_eq(
+        TOPIC(MIRROR_PROMOTE, "a", .partitions = AT({0, -1, .offset = 5}, {1, -1, .offset = 80})),
+        0);
+    cr_expect_eq(topic("a")->mirror->cut_offsets[1], 80);
+}
+
+/* That leader sends known_end, and never reports the end of the new copy. */
+Test(mirrors, a_marker_that_an_earlier_release_has_copied_again_lowers_no_offset_later)
+{
+    cr_assert(report(MIRROR_REPORT_LOST_MARKER, 22, 24, 0) == 0 && rewind_to(1, 22) == 0);
+    cr_assert_eq(
+        TOPIC(MIRROR_REWIND_TO, "a",
+              .partitions = AT({1, epoch_of("a", 1), MIRROR_REWIND_DONE, .end_offset = 24})),
+        0);
+    cr_assert_eq(TOPIC(MIRROR_PROMOTE, "a"), 0);
+    cr_expect_eq(topic("a")->mirror->cut_offsets[1], -1);
+}
+
 /* Returns whether the controller takes a manifest of a-1 from that leader epoch. */
 static bool takes_upload(int32_t leader_epoch)
 {
