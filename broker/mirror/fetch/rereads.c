@@ -179,20 +179,36 @@ static struct slice valid_batches(struct records records)
     return slice_of(all.data, size);
 }
 
-/* Returns false if the fetch must be repeated. */
+/* A source returns nothing while it reads from its bucket, and also if it has no further batch.
+ * Returns false if the same fetch is repeated. A question then stays open, because the copy's own
+ * fetch would use up what the source has read. */
+static bool accepts_empty_result(struct mirror_fetch *f)
+{
+    struct fetch_mirror *m = f->topic->mirror;
+    /* A wrong guess makes a rewind keep an aborted transaction. Otherwise it costs a new copy. */
+    bool may_lack = fetch_may_lack_tail(f) || (m->excludes_compaction && !fetch_is_rewinding(f));
+    if (may_lack && ++f->reread_count >= EMPTY_RESULTS_MAX) return true;
+
+    f->reread_ms = fetch_now_ms(m) + RETRY_MS;
+    return false;
+}
+
+/* Returns false if the result shows a fault. */
 static bool take_result(struct mirror_fetch *f, const struct fetch_response_partition *a,
                         struct buf *frame)
 {
     const struct fetch_rereads *all = &f->topic->mirror->rereads;
     if (a->error_code != KAFKA_NONE || a->preferred_read_replica >= 0) return false;
     if (a->partition_index != f->partition->key.partition || !is_usable(f)) return false;
+
+    bool is_empty = a->records.size_bytes == 0;
     if (fetch_is_rewinding(f)) {
-        bool is_complete = a->records.size_bytes > 0 || a->last_stable_offset <= all->offset ||
-                           ++f->reread_count >= EMPTY_RESULTS_MAX;
-        if (is_complete) on_transactions(f, a);
-        return is_complete;
+        if (!is_empty || a->last_stable_offset <= all->offset || accepts_empty_result(f))
+            on_transactions(f, a);
+        return true;
     }
     if (a->high_watermark <= all->offset) return false;
+    if (is_empty && !accepts_empty_result(f)) return true;
 
     struct mirrored_records records = {
         .records = valid_batches(a->records),
@@ -201,10 +217,7 @@ static bool take_result(struct mirror_fetch *f, const struct fetch_response_part
         .last_stable = a->last_stable_offset >= 0 ? a->last_stable_offset : a->high_watermark,
         .log_start = a->log_start_offset,
     };
-    /* A source may also return nothing because a read is slow. */
-    if (records.records.size == 0 &&
-        (a->records.size_bytes > 0 || ++f->reread_count < EMPTY_RESULTS_MAX))
-        return false;
+    if (!is_empty && records.records.size == 0) return false;
 
     f->reread_count = 0;
     if (all->is_question) {

@@ -282,7 +282,7 @@ static bool goes_on_without_batch(struct mirror_fetch *f, const struct fetch_res
 {
     bool is_compacted = f->partition->config.is_compacted;
     if (!fetch_is_rewinding(f)) return is_compacted || a->high_watermark <= f->compared_offset;
-    if (!is_compacted && !f->topic->mirror->is_from_redpanda) return false;
+    if (!fetch_may_lack_tail(f)) return false;
     if (++f->empty_count >= EMPTY_RESULTS_MAX) return true;
 
     source_session_leave(f);

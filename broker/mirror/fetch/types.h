@@ -392,6 +392,12 @@ static inline bool fetch_is_rewinding(const struct mirror_fetch *f)
     return f->basis.state == MIRROR_REWINDING;
 }
 
+/* Returns whether the source may have no batch for the last offsets of its log. */
+static inline bool fetch_may_lack_tail(const struct mirror_fetch *f)
+{
+    return f->partition->config.is_compacted || f->topic->mirror->is_from_redpanda;
+}
+
 /* Only a cluster that has mirrored a topic has such epochs. Other sources get no unknown tag. */
 static inline bool fetch_may_be_copy(int32_t source_epoch)
 {
