@@ -186,7 +186,8 @@ static bool accepts_empty_result(struct mirror_fetch *f)
 {
     struct fetch_mirror *m = f->topic->mirror;
     /* A wrong guess makes a rewind keep an aborted transaction. Otherwise it costs a new copy. */
-    bool may_lack = fetch_may_lack_tail(f) || (m->excludes_compaction && !fetch_is_rewinding(f));
+    bool may_lack = fetch_is_rewinding(f) ? f->partition->config.is_compacted
+                                          : fetch_may_lack_tail(f) || m->excludes_compaction;
     if (may_lack && ++f->reread_count >= EMPTY_RESULTS_MAX) return true;
 
     f->reread_ms = fetch_now_ms(m) + RETRY_MS;
