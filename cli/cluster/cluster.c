@@ -468,8 +468,9 @@ static bool has_lost_quorum(const struct http_node *n, const char *path)
     return has_lost;
 }
 
-/* Prints one line per node. False: the node fails the check. */
-static bool check_health(const struct http_node *n, const struct health_check *check, bool quiet)
+/* Adds the node's state to `states`. False: the node fails the check. */
+static bool check_health(const struct http_node *n, const struct health_check *check,
+                         struct strings *states)
 {
     char *body = NULL;
     int rc = http_get(n->address, check->path, HTTP_TIMEOUT_MS, &body);
@@ -487,31 +488,38 @@ static bool check_health(const struct http_node *n, const struct health_check *c
     }
     bool is_allowed = rc == 503 && check->allows_lost_quorum && has_lost_quorum(n, status_path);
     if (body != NULL) body[strcspn(body, "\r\n")] = 0;
-    if (!quiet) {
-        const char *why = rc == -ERR_AGAIN ? "timed out" : (rc < 0 ? "unreachable" : body);
-        if (rc == -ERR_LIMIT) why = HTTP_TOO_LONG;
-        if (rc == 404 && check->path == READY.path)
-            why = "it has no /ready; upgrade it, or omit --ready";
-        table_printf("%-15s %s%s%s\n", n->name, rc == 200 ? check->yes : check->no,
-                     rc == 200 ? "" : ": ", rc == 200 ? "" : why);
-    }
+    const char *why = rc == -ERR_AGAIN ? "timed out" : (rc < 0 ? "unreachable" : body);
+    if (rc == -ERR_LIMIT) why = HTTP_TOO_LONG;
+    if (rc == 404 && check->path == READY.path)
+        why = "it has no /ready; upgrade it, or omit --ready";
+    char *state = rc == 200 ? copy_text(check->yes) : format_text("%s: %s", check->no, why);
+    strings_add(states, state);
+    free(state);
     free(body);
     return rc == 200 || is_allowed;
 }
 
+/* Prints the answers that end the wait. The next ones may differ: a standby is not ready whenever
+ * it lags behind a decision. */
 static int health(const struct http_node *nodes, size_t count, const struct health_check *check,
                   uint64_t wait_ms)
 {
-    uint64_t began_ms = clock_ms(), end = began_ms + wait_ms;
-    for (size_t i = 0; i < count; i++) {
-        while (clock_ms() < end && !check_health(&nodes[i], check, true)) {
-            wait_notice(began_ms, "%s, which %s", nodes[i].name, check->no);
-            pause_us(HEALTH_POLL_US);
+    struct strings states = {0};
+    const struct http_node *failed;
+    for (uint64_t began_ms = clock_ms();; pause_us(HEALTH_POLL_US)) {
+        bool is_last = clock_ms() >= began_ms + wait_ms;
+        failed = NULL;
+        for (size_t i = 0; i < count && (failed == NULL || is_last); i++) {
+            if (!check_health(&nodes[i], check, &states)) failed = &nodes[i];
         }
+        if (failed == NULL || is_last) break;
+
+        wait_notice(began_ms, "%s, which %s", failed->name, check->no);
+        strings_close(&states);
     }
-    bool good = count > 0;
-    for (size_t i = 0; i < count; i++) good &= check_health(&nodes[i], check, false);
-    return good ? EXIT_OK : EXIT_FAILED;
+    for (size_t i = 0; i < count; i++) table_printf("%-15s %s\n", nodes[i].name, states.items[i]);
+    strings_close(&states);
+    return count > 0 && failed == NULL ? EXIT_OK : EXIT_FAILED;
 }
 
 int verb_health(int argc, char **argv)

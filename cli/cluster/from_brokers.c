@@ -245,10 +245,20 @@ static bool check_node(const char *kind, long long id, const char *fault, bool q
     return fault == NULL;
 }
 
-static bool check_all(const struct reported *r, bool quiet)
+/* Returns the fault of each broker, in the report's memory. */
+static const char **find_faults(struct reported *r)
+{
+    struct metadata *m = &r->metadata;
+    const char **faults = pool_take(&m->pool, m->broker_count, sizeof *faults);
+    EACH_BROKER (m, b) faults[b - m->brokers] = fault_of(b);
+    return faults;
+}
+
+static bool check_all(const struct reported *r, const char **faults, bool quiet)
 {
     bool has_leader = r->leader_id >= 0, good = has_leader && r->metadata.broker_count > 0;
-    EACH_BROKER (&r->metadata, b) good &= check_node("broker", b->id, fault_of(b), quiet);
+    EACH_BROKER (&r->metadata, b)
+        good &= check_node("broker", b->id, faults[b - r->metadata.brokers], quiet);
     for (size_t i = 0; i < r->controllers.count; i++) {
         const struct reported_controller *c = &r->controllers.items[i];
         good &=
@@ -265,17 +275,19 @@ static bool check_all(const struct reported *r, bool quiet)
 int reported_health(const char *bootstrap, uint64_t wait_ms)
 {
     struct reported r;
-    uint64_t began_ms = clock_ms(), end_ms = began_ms + wait_ms;
-    open_report(&r, bootstrap, false);
-    while (clock_ms() < end_ms && r.error != -ERR_INVALID && !r.is_denied && !check_all(&r, true)) {
-        wait_notice(began_ms, "all nodes to become healthy");
-        pause_us(POLL_US);
-        reported_close(&r);
+    const char **faults;
+    for (uint64_t began_ms = clock_ms();; pause_us(POLL_US)) {
         open_report(&r, bootstrap, false);
+        faults = find_faults(&r);
+        bool is_last = clock_ms() >= began_ms + wait_ms || r.error == -ERR_INVALID || r.is_denied;
+        if (is_last || check_all(&r, faults, true)) break;
+
+        wait_notice(began_ms, "all nodes to become healthy");
+        reported_close(&r);
     }
-    int status = r.error != 0           ? reported_fail(&r, bootstrap)
-                 : check_all(&r, false) ? EXIT_OK
-                                        : EXIT_FAILED;
+    int status = r.error != 0                   ? reported_fail(&r, bootstrap)
+                 : check_all(&r, faults, false) ? EXIT_OK
+                                                : EXIT_FAILED;
     reported_close(&r);
     return status;
 }
