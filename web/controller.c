@@ -20,6 +20,19 @@
 static const char *const PATHS[WEB_CONTROLLER_ROUTES] = {"/health", "/ready", "/status",
                                                          "/metrics"};
 
+/* A controller that fails a check responds with the reason, as one line. */
+static int fail_with_reason(struct http_client_response *r)
+{
+    struct slice text = writer_slice(&r->body);
+    const uint8_t *end =
+        r->status == 503 && text.size > 0 ? memchr(text.data, '\n', text.size) : NULL;
+    int rc = end == NULL ? http_client_fail_for_status(r)
+                         : http_client_fail(r, -ERR_IO, "%.*s", (int)(end - text.data),
+                                            (const char *)text.data);
+    writer_close(&r->body);
+    return rc;
+}
+
 static void run_download(struct fs *fs, struct job *job)
 {
     struct web_download *d = (struct web_download *)(void *)job;
@@ -28,10 +41,10 @@ static void run_download(struct fs *fs, struct job *job)
         .headers = {d->authorization[0] != '\0' ? d->authorization : NULL},
         .timeout_ms = DOWNLOAD_TIMEOUT_MS,
         .size_max = BODY_MAX_BYTES,
-        .needs_ok = true,
     };
     struct http_client_response response;
     job->rc = fs->ops->http(fs, &request, &response);
+    if (job->rc == 0 && response.status != 200) job->rc = fail_with_reason(&response);
     d->body = response.body;
     (void)snprintf(d->cause, sizeof d->cause, "%.*s", (int)sizeof d->cause - 1, response.cause);
     crypto_wipe(d->authorization, sizeof d->authorization);
