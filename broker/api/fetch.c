@@ -451,6 +451,7 @@ static void op_of_request(const struct request *r, struct op *op,
     op->fetch.last_epoch = p->last_fetched_epoch;
     op->fetch.log_start = p->log_start_offset;
     op->fetch.cleaned = p->cleaned;
+    op->fetch.uncompared_end = p->uncompared_end;
     op->fetch.watermark = watermark_of(r, p);
     op->fetch.max_bytes = p->partition_max_bytes > 0 ? (uint32_t)p->partition_max_bytes : 0;
 }
@@ -462,6 +463,7 @@ static void op_of_part(struct op *op, const struct fetch_part *part)
     op->fetch.last_epoch = part->last_epoch;
     op->fetch.log_start = part->log_start;
     op->fetch.cleaned = part->cleaned;
+    op->fetch.uncompared_end = part->uncompared_end;
     op->fetch.watermark = part->watermark;
     op->fetch.max_bytes = part->max_bytes;
     op->fetch.reported_watermark = part->reported_watermark;
@@ -502,6 +504,7 @@ static bool update_session(struct shard *s, const struct request *r, struct fetc
             part->offset = parts[j].fetch_offset;
             part->log_start = parts[j].log_start_offset;
             part->cleaned = parts[j].cleaned;
+            part->uncompared_end = parts[j].uncompared_end;
             part->watermark = watermark_of(r, &parts[j]);
             part->max_bytes =
                 parts[j].partition_max_bytes > 0 ? (uint32_t)parts[j].partition_max_bytes : 0;

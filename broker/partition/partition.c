@@ -34,6 +34,7 @@
 #include "broker/partition/storage/shared_sync.h"
 #include "broker/partition/storage/source_start.h"
 #include "broker/partition/storage/space.h"
+#include "broker/partition/write/copied_tail.h"
 #include "broker/partition/write/follow.h"
 #include "broker/partition/write/last_batch.h"
 #include "broker/partition/write/markers.h"
@@ -827,6 +828,7 @@ void partition_close(struct partition *p, bool world_is_gone)
     mover_close(p, world_is_gone);
     holes_close(p);
     last_batch_close(p);
+    copied_tail_reset(p);
     if (p->journal != NULL) journal_close(p->journal, world_is_gone);
     CHECK(IMPLIES(p->prepare != NULL, world_is_gone));
     free(p->prepare);

@@ -409,10 +409,11 @@ static bool is_written(const struct partition *p)
 
 /* The reserve of a disk is not for fetched records. Without free space the follower requests no
  * records, but it still sends fetches: the leader's log start offset in the response may allow it
- * to delete segments. */
-static uint32_t wanted_bytes(const struct shard *s, const struct partition *p)
+ * to delete segments. Records that are only compared need no space. */
+static uint32_t wanted_bytes(const struct shard *s, const struct partition *p,
+                             const struct partition_position *at)
 {
-    return space_is_lacking(p) ? 0 : s->options->replica_fetch_max_bytes;
+    return space_is_lacking(p) && !at->is_for_tail ? 0 : s->options->replica_fetch_max_bytes;
 }
 
 /* Returns whether a response to an earlier request also answers one with this position. */
@@ -422,7 +423,7 @@ static bool continues_sent(const struct partition *p, const struct partition_pos
     return p->fetcher.part.in_session && sent->leader_epoch == at->leader_epoch &&
            sent->truncation_count == at->truncation_count &&
            sent->is_for_corruption == at->is_for_corruption &&
-           sent->is_for_comparison == at->is_for_comparison;
+           sent->is_for_comparison == at->is_for_comparison && sent->is_for_tail == at->is_for_tail;
 }
 
 static bool position_changed(const struct shard *s, const struct partition *p,
@@ -432,7 +433,8 @@ static bool position_changed(const struct shard *s, const struct partition *p,
     return !continues_sent(p, at) || sent->offset != at->offset ||
            sent->log_start != at->log_start || sent->last_epoch != at->last_epoch ||
            sent->cleaned != at->cleaned || sent->watermark != at->watermark ||
-           p->fetcher.sent_max_bytes != wanted_bytes(s, p);
+           sent->uncompared_end != at->uncompared_end ||
+           p->fetcher.sent_max_bytes != wanted_bytes(s, p, at);
 }
 
 static void list_partition(struct shard *s, struct session_draft *draft, struct partition *p,
@@ -445,11 +447,12 @@ static void list_partition(struct shard *s, struct session_draft *draft, struct 
     out->last_fetched_epoch = at->last_epoch;
     out->log_start_offset = at->log_start;
     out->cleaned = at->cleaned;
+    out->uncompared_end = at->uncompared_end;
     out->high_watermark = at->watermark;
-    out->partition_max_bytes = (int32_t)wanted_bytes(s, p);
+    out->partition_max_bytes = (int32_t)wanted_bytes(s, p, at);
     partition_note_fetch(p, at);
     p->fetcher.sent = *at;
-    p->fetcher.sent_max_bytes = wanted_bytes(s, p);
+    p->fetcher.sent_max_bytes = wanted_bytes(s, p, at);
 }
 
 /* Lists the partitions whose position differs from that in the leader's fetch session. Returns

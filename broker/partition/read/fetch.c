@@ -94,8 +94,26 @@ static bool has_uncompared_records(const struct partition *p, const struct op *o
            !partition_is_tiered(p); /* That one is in the metadata. */
 }
 
+/* Returns whether a leader may have copied the offsets of the follower's tail again, with other
+ * gaps (DESIGN 17.9). None has while the follower could be elected: a leader copies only when its
+ * ISR has fetched, and when the ELR is empty. Such a follower may have committed records above its
+ * high watermark, so it must not remove those that our compaction has changed. */
+static bool must_compare_tail(const struct partition *p, const struct op *op)
+{
+    const struct replica *r = &p->replica;
+    int32_t id = op->group->replica_id;
+    if (!is_follower(op) || !p->config.is_compacted) return false;
+    if (op->fetch.uncompared_end <= 0 || op->fetch.uncompared_end != op->fetch.offset) return false;
+
+    bool is_proposed = r->is_proposing && id_set_has(&r->proposed, id);
+    return !is_proposed && !id_set_has(&r->elr, id) && !is_known_prefix(p, op);
+}
+
 static void note_follower(struct partition *p, const struct op *op)
 {
+    /* The follower has a tail above this offset, so it must neither join nor let a mirror copy. */
+    if (op->fetch.offset < op->fetch.uncompared_end) return;
+
     struct replica_event event = {.kind = REPLICA_FETCHED};
     event.fetched.id = op->group->replica_id;
     event.fetched.broker_epoch = op->group->replica_epoch;
@@ -318,6 +336,10 @@ void partition_watch(struct partition *p, struct op *op)
     if (op->fetch.offset < start || op->fetch.offset > end) {
         bool is_ahead = !is_follower(op) && op->fetch.offset > end;
         fail_fetch(p, op, is_ahead ? reads_error_past_end(p, op) : KAFKA_OFFSET_OUT_OF_RANGE);
+        return;
+    }
+    if (must_compare_tail(p, op)) {
+        fail_fetch(p, op, KAFKA_OFFSET_NOT_AVAILABLE);
         return;
     }
     if (maybe_redirect(p, op)) return;

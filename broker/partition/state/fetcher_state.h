@@ -13,13 +13,15 @@
 struct partition_position {
     int64_t offset;
     int64_t log_start;
-    int64_t cleaned;   /* cleaned.h */
-    int64_t watermark; /* nearest_offer() */
+    int64_t cleaned;        /* cleaned.h */
+    int64_t watermark;      /* nearest_offer() */
+    int64_t uncompared_end; /* copied_tail_end() */
     int32_t last_epoch;
     int32_t leader_epoch;
     uint32_t truncation_count; /* Of the log, with its resets. It is not sent. */
     bool is_for_corruption;
     bool is_for_comparison; /* write/last_batch.h */
+    bool is_for_tail;       /* write/copied_tail.h */
 };
 
 enum fetcher_kind {

@@ -23,6 +23,9 @@ struct partition_follow {
     uint32_t first_at;
     uint32_t first_size;
     struct last_batch_check *last_batch; /* write/last_batch.h; NULL: none is due. */
+    /* write/copied_tail.h, in this leader epoch. */
+    int64_t compared_end;             /* INT64_MAX: the leader has accepted the log. */
+    struct batch_reader *tail_reader; /* NULL: the leader demands no comparison. */
 };
 
 /* The log is emptied. */

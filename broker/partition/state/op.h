@@ -107,17 +107,18 @@ struct op {
         } produce;
         struct {
             int64_t offset;
-            int64_t read_from;    /* There are no records between `offset` and this. */
-            int64_t log_start;    /* A follower's; -1 for consumers. */
-            int64_t cleaned;      /* A follower's (cleaned.h). */
-            int64_t watermark;    /* A follower's, or FETCH_NO_WATERMARK. */
-            int32_t last_epoch;   /* -1: not specified. */
-            uint32_t max_bytes;   /* Of a follower: 0 if its disk has no free space. */
-            uint64_t ready_bytes; /* Counted in group->all_ready. */
-            bool may_be_idle;     /* The partition may become idle in the group's session. */
-            bool is_idle;         /* Result: it has, and sends a notice (idle_sessions.h). */
-            bool is_throttled;    /* Result: the range counts against ... */
-            uint8_t throttle;     /* ... the throttle of this kind. */
+            int64_t uncompared_end; /* A follower's (write/copied_tail.h); 0: none. */
+            int64_t read_from;      /* There are no records between `offset` and this. */
+            int64_t log_start;      /* A follower's; -1 for consumers. */
+            int64_t cleaned;        /* A follower's (cleaned.h). */
+            int64_t watermark;      /* A follower's, or FETCH_NO_WATERMARK. */
+            int32_t last_epoch;     /* -1: not specified. */
+            uint32_t max_bytes;     /* Of a follower: 0 if its disk has no free space. */
+            uint64_t ready_bytes;   /* Counted in group->all_ready. */
+            bool may_be_idle;       /* The partition may become idle in the group's session. */
+            bool is_idle;           /* Result: it has, and sends a notice (idle_sessions.h). */
+            bool is_throttled;      /* Result: the range counts against ... */
+            uint8_t throttle;       /* ... the throttle of this kind. */
             enum op_fetch_state state;
             /* What the fetch session has already sent to its client; -1: nothing. */
             int64_t reported_watermark;

@@ -13,6 +13,7 @@
 #include "broker/partition/storage/recorded_history.h"
 #include "broker/partition/storage/retention.h"
 #include "broker/partition/storage/space.h"
+#include "broker/partition/write/copied_tail.h"
 #include "broker/partition/write/last_batch.h"
 #include "broker/partition/write/mirrored.h"
 #include "common/base/check.h"
@@ -33,22 +34,30 @@ struct partition_position partition_position(const struct partition *p)
     CHECK(p->state == PARTITION_READY);
 
     const struct epochs *epochs = journal_epochs(p->journal);
-    int64_t offset = replica_fetch_offset(&p->replica), corruption = repair_offset(p);
+    /* The leader refuses a fetch at the log end until the tail is compared, even for a repair. */
+    int64_t tail = copied_tail_offset(p), corruption = tail < 0 ? repair_offset(p) : -1;
+    int64_t offset = replica_fetch_offset(&p->replica);
     if (offset < journal_start(p->journal)) offset = journal_start(p->journal);
     if (corruption >= 0 && corruption < offset) offset = corruption;
-    int64_t compared = corruption < 0 ? last_batch_offset(p) : -1;
+    int64_t compared = corruption < 0 && tail < 0 ? last_batch_offset(p) : -1;
     if (compared >= 0) offset = compared;
     int64_t last = compared >= 0 ? compared : offset - 1;
+    if (tail >= 0) {
+        offset = tail;
+        last = -1; /* The leader has validated the epochs up to the log end. */
+    }
     return (struct partition_position){
         .offset = offset,
         .log_start = mirrored_lasting_start(p),
         .cleaned = partition_cleaned(p),
         .watermark = nearest_offer(p),
+        .uncompared_end = copied_tail_end(p),
         .last_epoch = last >= 0 ? epochs_of(epochs, last) : -1,
         .leader_epoch = p->replica.leader_epoch,
         .truncation_count = p->steps.truncation_count,
         .is_for_corruption = corruption >= 0 && corruption == offset,
         .is_for_comparison = compared >= 0,
+        .is_for_tail = tail >= 0,
     };
 }
 
@@ -78,11 +87,13 @@ void follow_on_assign(struct partition *p, const struct meta_partition *state)
         p->follow.is_proven = false;
     if (id_set_has(&state->isr, id)) p->follow.is_proven = true;
     last_batch_on_assign(p, state);
+    if (state->leader_epoch != p->replica.leader_epoch) copied_tail_reset(p);
 }
 
 void follow_on_opened(struct partition *p)
 {
     last_batch_close(p);
+    copied_tail_reset(p);
 
     /* The files do not show whether the last run has ended between a reset and ReplicaStart. */
     int64_t start = journal_start(p->journal);
@@ -543,6 +554,7 @@ static void note_match(struct partition *p, const struct partition_fetch_result 
 {
     p->tier.removal.reset_end = 0;
     last_batch_close(p);
+    copied_tail_accept(p);
     cleaned_on_response(&p->cleaned, result->leader_epoch, result->cleaned_by_all);
     cleaned_on_removal(&p->cleaned, result->removed_below);
     if (journal_start(p->journal) == journal_assigned(p->journal)) p->follow.is_proven = true;
@@ -625,6 +637,36 @@ static bool on_last_batch(struct partition *p, const struct partition_fetch_resu
     return found == LAST_BATCH_UNPROVED ? on_unproved(p, result) : found == LAST_BATCH_FITS;
 }
 
+static bool on_comparison_demanded(struct partition *p)
+{
+    p->follow.reported_end = 0; /* The leader has rejected that offset. */
+    copied_tail_begin(p);
+    return true;
+}
+
+/* The logs diverge at the first batch that differs, or that the leader no longer has. */
+static bool on_copied_tail(struct partition *p, const struct partition_fetch_result *result)
+{
+    if (copied_tail_offset(p) < 0) return true;
+    if (result->error == KAFKA_NONE) {
+        enum copied_tail found = copied_tail_compare(p, result->records);
+        if (found != COPIED_TAIL_DIFFERS) return found == COPIED_TAIL_EQUAL;
+    } else if (result->error != KAFKA_OFFSET_OUT_OF_RANGE &&
+               result->error != KAFKA_OFFSET_MOVED_TO_TIERED_STORAGE) {
+        return false;
+    }
+    if (!loans_revoke(p)) return false;
+
+    p->follow.reported_end = 0;
+    struct log_facts f = facts_of(p, LOG_EVENT_DIVERGED, result->log_start);
+    f.answer.has_common_epoch = true;
+    f.answer.offset = copied_tail_offset(p);
+    f.log.compacted_below = partition_compacted_below(p);
+    f.log.is_mirror = true; /* Also if the mirror is deleted: the records may be committed. */
+    executor_apply(p, decide(p, &f));
+    return true;
+}
+
 bool partition_on_fetch_result(struct partition *p, const struct partition_fetch_result *result)
 {
     if (p->state != PARTITION_READY || p->replica.role != REPLICA_FOLLOWER) return true;
@@ -634,6 +676,8 @@ bool partition_on_fetch_result(struct partition *p, const struct partition_fetch
     if (result->error == KAFKA_NONE && result->log_start >= 0)
         p->follow.leader_start = result->log_start;
     if (p->fetcher.sent.is_for_comparison) return on_last_batch(p, result);
+    if (p->fetcher.sent.is_for_tail) return on_copied_tail(p, result);
+    if (result->error == KAFKA_OFFSET_NOT_AVAILABLE) return on_comparison_demanded(p);
     if (result->error == KAFKA_OFFSET_OUT_OF_RANGE) return on_out_of_range(p, result);
     if (result->error == KAFKA_OFFSET_MOVED_TO_TIERED_STORAGE) return on_moved_to_bucket(p);
     if (result->error != KAFKA_NONE) return false;

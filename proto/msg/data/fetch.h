@@ -12,6 +12,9 @@
  * replicas, have compacted the partition. Below `removed_below`, tombstones and markers may be
  * missing. A follower below `epoch_start` cannot join the ISR, whatever the high watermark is.
  *
+ * `uncompared_end` is a follower's log end offset, while its last records are uncommitted copies
+ * from a mirror's source. With OFFSET_NOT_AVAILABLE, the leader demands that it compares them.
+ *
  * `is_mirror` is Jackdaw's tag from a mirror to a source that may be a mirror itself. That source
  * responds with POLICY_VIOLATION for a partition whose own copy is unproved (DESIGN 17.9). */
 #ifndef PROTO_MSG_DATA_FETCH_H
@@ -43,7 +46,8 @@ enum fetch_isolation_level {
     F(T, I32,  partition_max_bytes,  0,  ANY, 0)                            \
     F(T, UUID, replica_directory_id, 17, ANY, 0, TAG(0), IGNORABLE)         \
     F(T, I64,  high_watermark,       18, ANY, INT64_MAX, TAG(1), IGNORABLE) \
-    F(T, I64,  cleaned,              17, ANY, 0, TAG(20000), IGNORABLE)
+    F(T, I64,  cleaned,              17, ANY, 0, TAG(20000), IGNORABLE)     \
+    F(T, I64,  uncompared_end,       17, ANY, 0, TAG(20001), IGNORABLE)
 
 #define FETCH_REQUEST_TOPIC(T, F, A, P, S, N)                                         \
     F(T, STR,                     topic,      0,  12, 0, IGNORABLE, RESOURCE(TOPIC))  \

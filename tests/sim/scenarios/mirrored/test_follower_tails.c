@@ -5,6 +5,8 @@
 #include "tests/sim/scenarios/removal/quarantined.h"
 #include "tests/sim/world/sim_files.h"
 
+#define CHECKPOINT_MS 6000 /* The high watermark is then stored. */
+
 TestSuite(follower_tails, .init = open_mirror, .fini = close_mirror);
 
 /* Broker 0 dies. Broker 1 leads without the offsets 10 to 19. Broker 2 has them, and is in the ISR,
@@ -79,7 +81,7 @@ Test(follower_tails, a_restart_puts_nothing_in_the_quarantine)
 {
     set_policy("compact");
     copy(0, 10, 3);
-    settle_for(6000);
+    settle_for(CHECKPOINT_MS);
     copy(10, 20, 3);
     settle_for(SETTLE_MS);
     sim_node_kill(node(0));
@@ -88,4 +90,199 @@ Test(follower_tails, a_restart_puts_nothing_in_the_quarantine)
     restart(0);
     expect_logs(0, 20, 3);
     cr_expect_eq(quarantined_in(sim_node_fs(node(0)), CLUSTER_LOG_DIR, ".log").file_count, 0);
+}
+
+/* ---- A replica outside the ISR ---- */
+
+static uint32_t value_size;
+
+static void copy_values(int64_t from, int64_t to)
+{
+    for (int64_t i = from; i < to; i++)
+        SOURCE_COPY(leader(), .offset = i, .epoch = 3, .value_size = value_size);
+}
+
+/* Broker 0 dies with the offsets from `from` to 19, which no follower has. Its successor has the
+ * offsets 0 to 9. */
+static void fail_over_without_tail(const char *policy, int64_t from)
+{
+    set_policy(policy);
+    copy(0, 10, 3);
+    settle_for(CHECKPOINT_MS);
+    sim_block(node(0), node(1), true);
+    sim_block(node(0), node(2), true);
+    copy_values(from, 20);
+    settle_for(200);
+    cr_assert_eq(journal_written(leader()->journal), 20);
+    sim_node_kill(node(0));
+    sim_reset_connections(node(0), node(1));
+    sim_reset_connections(node(0), node(2));
+    sim_heal_all(rig.cluster.sim);
+    cluster_rig_run_ms(&rig, 4 * SETTLE_MS);
+    rig.leader = partition_leads(replica(1)) ? 1 : 2;
+    cr_assert_eq(journal_assigned(leader()->journal), 10);
+    cr_assert(mirrored_can_append(leader()));
+}
+
+/* The source has compacted 12 to 14. */
+static void copy_again_with_gap(void)
+{
+    copy(10, 12, 3);
+    copy(15, 25, 3);
+    settle_for(SETTLE_MS);
+}
+
+static uint32_t quarantined_count(uint32_t broker)
+{
+    return quarantined_in(sim_node_fs(node(broker)), CLUSTER_LOG_DIR, ".log").file_count;
+}
+
+static void expect_copy_of_leader(uint32_t broker)
+{
+    expect_logs(0, 25, 3);
+    cr_expect_eq(journal_size_bytes(replica(broker)->journal),
+                 journal_size_bytes(leader()->journal));
+}
+
+Test(follower_tails, a_replica_that_returns_keeps_no_value_that_the_leader_lacks)
+{
+    fail_over_without_tail("compact", 10);
+    copy_again_with_gap();
+    restart(0);
+    expect_copy_of_leader(0);
+    cr_expect_gt(quarantined_count(0), 0);
+}
+
+Test(follower_tails, nor_does_one_that_returns_after_the_promotion)
+{
+    fail_over_without_tail("compact", 10);
+    copy_again_with_gap();
+    alter(MIRROR_PROMOTE, 0);
+    restart(0);
+    expect_copy_of_leader(0);
+    cr_expect_gt(quarantined_count(0), 0);
+}
+
+/* The replicas of a source do not compact at the same time. */
+Test(follower_tails, it_gets_the_records_that_its_tail_lacks)
+{
+    fail_over_without_tail("compact", 15);
+    copy(10, 25, 3);
+    settle_for(SETTLE_MS);
+    restart(0);
+    expect_copy_of_leader(0);
+}
+
+Test(follower_tails, it_keeps_a_tail_that_the_leader_has)
+{
+    fail_over_without_tail("compact", 10);
+    copy(10, 25, 3);
+    settle_for(SETTLE_MS);
+    restart(0);
+    expect_copy_of_leader(0);
+    cr_expect_eq(quarantined_count(0), 0);
+}
+
+Test(follower_tails, without_compaction_it_compares_nothing)
+{
+    fail_over_without_tail("delete", 10);
+    copy_again_with_gap();
+    restart(0);
+    expect_logs(0, 25, 3);
+    cr_expect_eq(quarantined_count(0), 0);
+}
+
+/* Each response has only a few of these batches. The source has compacted 18. */
+Test(follower_tails, a_crash_in_the_comparison_claims_nothing)
+{
+    value_size = 400000;
+    fail_over_without_tail("compact", 10);
+    copy_values(10, 18);
+    copy_values(19, 25);
+    settle_for(SETTLE_MS);
+    cluster_start(&rig.cluster.brokers[0]);
+    for (int i = 0; replica(0) == NULL || replica(0)->follow.compared_end < 14; i++) {
+        cr_assert_lt(i, 1000000);
+        cluster_rig_run_us(&rig, 10);
+    }
+    cr_assert_lt(replica(0)->follow.compared_end, 18);
+    cr_expect_eq(replica(0)->replica.high_watermark, 10);
+    int32_t id = replica(0)->replica.options.self;
+    cr_expect_not(replica_peer_find(&leader()->replica, id)->has_fetched);
+    sim_node_kill(node(0));
+    cluster_rig_run_ms(&rig, SETTLE_MS);
+    restart(0);
+    expect_copy_of_leader(0);
+    uint64_t saved = quarantined_in(sim_node_fs(node(0)), CLUSTER_LOG_DIR, ".log").size_bytes;
+    cr_expect_eq(saved / value_size, 2);
+}
+
+Test(follower_tails, a_tail_that_the_leader_has_begun_to_delete_is_not_kept)
+{
+    fail_over_without_tail("compact", 10);
+    copy(10, 13, 3);
+    copy(15, 25, 3);
+    settle_for(SETTLE_MS);
+    struct mirrored_records response = {.high_watermark = 25, .log_start = 12};
+    cr_assert_eq(source_respond(leader(), (struct slice){0}, response).result, MIRRORED_OK);
+    settle_for(SETTLE_MS);
+    restart(0);
+    expect_logs(12, 25, 3);
+    cr_expect_eq(journal_bytes_between(replica(0)->journal, 12, 25),
+                 journal_bytes_between(leader()->journal, 12, 25));
+}
+
+/* Broker 2 restarts with 10 to 19 above its stored high watermark. They are committed, and the
+ * leader has compacted them. */
+static void restart_after_compaction(const char *min_isr)
+{
+    set_topic_key("min.insync.replicas", min_isr);
+    set_policy("compact");
+    copy(0, 10, 3);
+    settle_for(CHECKPOINT_MS);
+    copy(10, 20, 3);
+    settle_for(50);
+    cr_assert_eq(leader()->replica.high_watermark, 20);
+    cr_assert_eq(replica(2)->checkpoint.stored.watermark, 10);
+    sim_node_kill(node(2));
+    journal_roll(leader()->journal);
+    copy(20, 25, 3);
+    settle_for(3 * SETTLE_MS);
+    cr_assert_eq(journal_cleaned(leader()->journal), 20);
+    restart(2);
+    expect_logs(0, 25, 3);
+}
+
+Test(follower_tails, a_replica_in_the_elr_keeps_what_the_leader_has_compacted)
+{
+    restart_after_compaction("3");
+    cr_expect_eq(replica(2)->steps.truncation_count, 0);
+}
+
+Test(follower_tails, any_other_one_saves_only_its_tail_and_copies_that_again)
+{
+    restart_after_compaction("2");
+    cr_expect_eq(replica(2)->steps.truncation_count, 1);
+    cr_expect_eq(quarantined_count(2), 1);
+    cr_expect_gt(journal_bytes_between(replica(2)->journal, 0, 10), 0);
+}
+
+/* Broker 2 has the new leader epoch, and then hears nothing from the controller. */
+Test(follower_tails, a_follower_that_does_not_know_that_it_has_left_the_isr_compares_too)
+{
+    set_topic_key("min.insync.replicas", "1");
+    fail_over_with_slow_follower();
+    cluster_rig_run_ms(&rig, 50);
+    cr_assert_eq(replica(2)->replica.leader_epoch, leader()->replica.leader_epoch);
+    sim_block(rig.cluster.controllers[0].node, node(2), true);
+    for (int i = 0; !mirrored_can_append(leader()); i++) {
+        cr_assert_lt(i, 600);
+        cluster_rig_run_ms(&rig, 10);
+    }
+    copy_again_with_gap();
+    sim_block_both(node(2), node(1), false);
+    cluster_rig_run_ms(&rig, 4 * SETTLE_MS);
+    cr_assert_eq(journal_written(replica(2)->journal), 25);
+    cr_assert(id_set_has(&replica(2)->replica.isr, replica(2)->replica.options.self));
+    cr_expect_eq(journal_size_bytes(replica(2)->journal), journal_size_bytes(leader()->journal));
 }

@@ -1,0 +1,96 @@
+#include "broker/partition/write/copied_tail.h"
+
+#include <stdlib.h>
+
+#include "broker/partition/read/batch_reader.h"
+#include "broker/partition/steps/steps.h"
+#include "broker/partition/steps/tier.h"
+#include "common/base/check.h"
+#include "common/base/min_max.h"
+#include "common/base/zeroed.h"
+
+#define CHUNK_BYTES (256u << 10)
+
+void copied_tail_reset(struct partition *p)
+{
+    if (p->follow.tail_reader != NULL) batch_reader_close(p->follow.tail_reader);
+    free(p->follow.tail_reader);
+    p->follow.tail_reader = NULL;
+    p->follow.compared_end = 0;
+}
+
+void copied_tail_accept(struct partition *p)
+{
+    copied_tail_reset(p);
+    p->follow.compared_end = INT64_MAX;
+}
+
+static int64_t first_uncompared(const struct partition *p)
+{
+    return higher(p->follow.compared_end, p->replica.high_watermark);
+}
+
+/* A record from after the promotion has an epoch of its own, which proves all earlier records. */
+static bool ends_with_copy(const struct partition *p)
+{
+    int32_t promoted_epoch = p->producers.promoted_epoch;
+    return p->config.is_mirrored ||
+           (promoted_epoch > 0 && partition_last_epoch(p) < promoted_epoch);
+}
+
+int64_t copied_tail_end(const struct partition *p)
+{
+    int64_t end = replica_fetch_offset(&p->replica);
+    return first_uncompared(p) < end && ends_with_copy(p) ? end : 0;
+}
+
+static void on_readable(void *partition)
+{
+    partition_mark_changed(partition);
+}
+
+void copied_tail_begin(struct partition *p)
+{
+    if (p->follow.tail_reader != NULL) return;
+
+    p->follow.tail_reader = zeroed(sizeof *p->follow.tail_reader);
+    batch_reader_init(p->follow.tail_reader, p, CHUNK_BYTES, on_readable, p);
+}
+
+int64_t copied_tail_offset(const struct partition *p)
+{
+    return p->follow.tail_reader != NULL && copied_tail_end(p) > 0 ? first_uncompared(p) : -1;
+}
+
+static enum copied_tail compare_batch(struct partition *p, struct slice batch,
+                                      const struct record_batch_header *theirs)
+{
+    struct batch_reader *r = p->follow.tail_reader;
+    struct read_batch own;
+    enum batch_read read = batch_reader_next(r, first_uncompared(p), copied_tail_end(p), &own);
+    if (read == BATCH_READ_WAIT) return COPIED_TAIL_UNKNOWN;
+    if (read == BATCH_READ_FAILED && r->failure == BATCH_FAILURE_READ) return COPIED_TAIL_UNKNOWN;
+
+    /* Unlike in kafka_batch_is_same(), a batch that has lost a record differs. */
+    if (read == BATCH_READ_OK && own.header.base_offset == theirs->base_offset &&
+        own.header.last_offset_delta == theirs->last_offset_delta && own.header.crc == theirs->crc)
+        return COPIED_TAIL_EQUAL;
+    return kafka_batch_check_crc(batch) == BATCH_OK ? COPIED_TAIL_DIFFERS : COPIED_TAIL_UNKNOWN;
+}
+
+enum copied_tail copied_tail_compare(struct partition *p, struct slice records)
+{
+    int64_t from = copied_tail_offset(p);
+    CHECK(from >= 0);
+
+    struct slice batch;
+    struct record_batch_header theirs;
+    while (copied_tail_end(p) > 0 && kafka_batch_next(&records, &batch, &theirs)) {
+        if (batch_last_offset(&theirs) < first_uncompared(p)) continue;
+        enum copied_tail found = compare_batch(p, batch, &theirs);
+        if (found == COPIED_TAIL_DIFFERS) return found;
+        if (found == COPIED_TAIL_UNKNOWN) break;
+        p->follow.compared_end = batch_last_offset(&theirs) + 1;
+    }
+    return first_uncompared(p) > from ? COPIED_TAIL_EQUAL : COPIED_TAIL_UNKNOWN;
+}

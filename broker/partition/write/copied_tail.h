@@ -1,0 +1,42 @@
+/* copied_tail.h -- compares a follower's records above its high watermark with the leader's, if
+ * they are copies from a mirror's source (DESIGN 17.9). A later leader may have copied those
+ * offsets again. They then have the same epochs, but the source may have compacted them in between.
+ * For follow.c.
+ *
+ *   fetch at the log end --refused--> fetch from the high watermark on --equal--> the log end again
+ *        |                                 |
+ *        +--accepted: nothing is due       +--different: truncate there
+ *
+ *   (1) Until then, each fetch has `uncompared_end`. One below that offset counts for nothing.
+ *   (2) The leader decides whether a comparison is due (read/fetch.c). A follower in the ISR or the
+ *       ELR must keep its records, and its own metadata may be too old to tell.
+ *   (3) Nothing is stored. Each leader epoch and each start begins again at the high watermark.
+ *   (4) The leader's own compaction and deletions are differences, too. They only cost a new copy.
+ */
+#ifndef BROKER_PARTITION_WRITE_COPIED_TAIL_H
+#define BROKER_PARTITION_WRITE_COPIED_TAIL_H
+
+#include "broker/partition/state/types.h"
+
+enum copied_tail {
+    COPIED_TAIL_EQUAL,   /* In at least one more batch. */
+    COPIED_TAIL_DIFFERS, /* From copied_tail_offset() on. */
+    COPIED_TAIL_UNKNOWN, /* One of the next two batches is not at hand now. */
+};
+
+/* Returns the log end offset if the log has such records that no leader of this epoch has accepted,
+ * and that are not compared. Otherwise it returns 0. */
+int64_t copied_tail_end(const struct partition *p);
+/* The leader has refused the fetch at that offset. */
+void copied_tail_begin(struct partition *p);
+/* Returns the offset that the follower must fetch for the comparison; -1: none. */
+int64_t copied_tail_offset(const struct partition *p);
+/* `records` are the response to that fetch. */
+enum copied_tail copied_tail_compare(struct partition *p, struct slice records);
+
+/* The leader has accepted the log. */
+void copied_tail_accept(struct partition *p);
+/* The leader epoch ends, or the log is closed. */
+void copied_tail_reset(struct partition *p);
+
+#endif
