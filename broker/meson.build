@@ -59,6 +59,7 @@ broker = static_library('broker', net_sources, metrics_sources, telemetry_source
   'mirror/fetch/fetch.c', 'mirror/fetch/fetcher.c', 'mirror/fetch/leaders.c', 'mirror/fetch/progress.c',
   'mirror/fetch/proposals.c', 'mirror/fetch/results.c', 'mirror/fetch/retries.c', 'mirror/fetch/session.c',
   'mirror/fetch/proof.c', 'mirror/fetch/rereads.c', 'mirror/fetch/second_pass.c',
+  'mirror/fetch/spanning.c',
   'mirror/source/addresses.c', 'mirror/source/causes.c', 'mirror/source/credentials.c',
   'mirror/source/exchanges.c', 'mirror/source/link.c', 'mirror/source/sources.c',
   'api/mirror/describe.c',

@@ -10,6 +10,7 @@
 #include "broker/mirror/fetch/results.h"
 #include "broker/mirror/fetch/retries.h"
 #include "broker/mirror/fetch/session.h"
+#include "broker/mirror/fetch/spanning.h"
 #include "common/base/zeroed.h"
 
 #define REDPANDA_ID "redpanda." /* Each of its cluster IDs begins so. */
@@ -22,6 +23,8 @@ static void restart(struct mirror_fetch *f)
     source_session_detach(f);
     proposals_remove(f);
     rereads_drop_question(f);
+    spanning_close(f->spanning);
+    f->spanning = NULL;
     progress_set_fault(&f->fault, NULL);
     f->source_epoch = f->current_epoch = -1;
     f->failure_count = f->unserved_count = 0;
@@ -37,6 +40,7 @@ static void advance(struct mirror_fetch *f)
     results_advance_rewind(f);
     proof_advance(f);
     compare_advance(f);
+    spanning_advance(f->spanning);
     results_maybe_search(f);
     source_session_touch(f);
 }
@@ -77,6 +81,7 @@ static void free_partition(struct mirror_fetch *f)
     source_session_detach(f);
     proposals_remove(f);
     rereads_remove(f);
+    spanning_close(f->spanning);
     TAILQ_REMOVE(&f->topic->partitions, f, topic_link);
     f->partition->mirror.fetch = NULL;
     free(f->fault);

@@ -11,6 +11,7 @@
 #include "broker/mirror/fetch/rereads.h"
 #include "broker/mirror/fetch/retries.h"
 #include "broker/mirror/fetch/session.h"
+#include "broker/mirror/fetch/spanning.h"
 #include "broker/partition/read/position.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/tier_commit.h"
@@ -141,14 +142,37 @@ static void suspect_cut(struct mirror_fetch *f, int64_t offset)
     results_suspect(f, MIRROR_STOP_TRUNCATED, text);
 }
 
+/* Returns false while our log is read. The next result of the source leads here again. */
+static bool cut_own_transactions(struct mirror_fetch *f, int64_t offset)
+{
+    struct spanning_result r = spanning_result_of(f->spanning);
+    if (r.cut != offset) {
+        spanning_close(f->spanning);
+        f->spanning = spanning_open(f->partition, offset);
+    }
+    spanning_advance(f->spanning);
+    r = spanning_result_of(f->spanning);
+    if (r.state == SPANNING_DONE) {
+        mirrored_cut_bucket(f->partition, r.first_offset);
+    } else if (r.state == SPANNING_FAILED) {
+        spanning_close(f->spanning);
+        f->spanning = NULL;
+        retries_add(f, "the leader here cannot read the transactions at the cut");
+    } else {
+        source_session_leave(f);
+    }
+    return r.state == SPANNING_DONE;
+}
+
 /* An object shows a transaction as the marker in our tail has ended it. If the cut is not in the
- * local log, only the source tells which transactions span it. Returns false while it is asked. */
+ * local log, the source tells which transactions span it. If it has deleted their records, our log
+ * does. Returns false while it waits. */
 static bool cut_spanning_transactions(struct mirror_fetch *f, int64_t offset, int64_t source_start)
 {
     struct partition *p = f->partition;
     const struct fetch_question *q = &f->question;
     if (!partition_is_remote(p, offset - 1) || offset >= journal_assigned(p->journal)) return true;
-    if (offset <= source_start) return true; /* The source no longer has their records. */
+    if (offset <= source_start) return !mirrored_keeps_start(p) || cut_own_transactions(f, offset);
 
     if (!q->has_committed_end || q->offset != offset) {
         rereads_ask(f, offset, 0);

@@ -2,6 +2,7 @@
 
 #include "broker/mirror/fetch/compare.h"
 #include "broker/mirror/fetch/progress.h"
+#include "broker/mirror/fetch/spanning.h"
 #include "common/base/canary.h"
 #include "common/base/zeroed.h"
 
@@ -15,6 +16,7 @@ static bool is_ready(const struct mirror_fetch *f)
 {
     if (f->awaits_lookup || f->check != FETCH_CHECK_NONE || !fetch_is_active(f)) return false;
     if (f->step == FETCH_STEP_READ || f->question.is_open) return false;
+    if (spanning_result_of(f->spanning).state == SPANNING_WAITS) return false;
     if (fetch_is_rewinding(f)) return f->has_probe && f->partition->state == PARTITION_READY;
     return mirrored_can_append(f->partition);
 }

@@ -219,6 +219,8 @@ struct mirror_fetch {
     const char *unreadable_at; /* Or its batch is unreadable: "here", "at the source"; or NULL. */
     char *doubt;               /* Owned. The fault of an unproved log. */
 
+    struct spanning_search *spanning; /* Owned; NULL: none. */
+
     /* rereads.c */
     struct fetch_question question;
     struct second_pass *pass; /* Owned; NULL: none. */
