@@ -104,6 +104,8 @@ static bool must_compare_tail(const struct partition *p, const struct op *op)
     int32_t id = op->group->replica_id;
     if (!is_follower(op) || !p->config.is_compacted) return false;
     if (op->fetch.uncompared_end <= 0 || op->fetch.uncompared_end != op->fetch.offset) return false;
+    /* This log may be unreadable, and only a follower in the ISR can take over. */
+    if (p->corruption.is_detected && r->isr.count == 1) return false;
 
     bool is_proposed = r->is_proposing && id_set_has(&r->proposed, id);
     return !is_proposed && !id_set_has(&r->elr, id) && !is_known_prefix(p, op);

@@ -8,14 +8,20 @@
 #include "common/base/check.h"
 #include "common/base/min_max.h"
 #include "common/base/zeroed.h"
+#include "proto/meta/meta_holes.h"
 
 #define CHUNK_BYTES (256u << 10)
 
-void copied_tail_reset(struct partition *p)
+void copied_tail_pause(struct partition *p)
 {
     if (p->follow.tail_reader != NULL) batch_reader_close(p->follow.tail_reader);
     free(p->follow.tail_reader);
     p->follow.tail_reader = NULL;
+}
+
+void copied_tail_reset(struct partition *p)
+{
+    copied_tail_pause(p);
     p->follow.compared_end = 0;
 }
 
@@ -62,35 +68,59 @@ int64_t copied_tail_offset(const struct partition *p)
     return p->follow.tail_reader != NULL && copied_tail_end(p) > 0 ? first_uncompared(p) : -1;
 }
 
+bool copied_tail_fills_hole(const struct partition *p)
+{
+    const struct meta_partition *state =
+        meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
+    if (state == NULL) return false;
+
+    struct holes holes = meta_holes_of(state, p->replica.leader);
+    return holes_between(&holes, first_uncompared(p), copied_tail_end(p)).count > 0;
+}
+
+/* The checksum does not cover a base offset, and a corrupt one would look like a gap. */
+static bool is_in_order(struct slice records, int64_t from)
+{
+    struct slice batch;
+    struct record_batch_header h;
+    int64_t end = 0;
+    while (kafka_batch_next(&records, &batch, &h)) {
+        if (h.base_offset < end || batch_last_offset(&h) < from) return false;
+        end = batch_last_offset(&h) + 1;
+    }
+    return true;
+}
+
 static enum copied_tail compare_batch(struct partition *p, struct slice batch,
                                       const struct record_batch_header *theirs)
 {
     struct batch_reader *r = p->follow.tail_reader;
     struct read_batch own;
     enum batch_read read = batch_reader_next(r, first_uncompared(p), copied_tail_end(p), &own);
-    if (read == BATCH_READ_WAIT) return COPIED_TAIL_UNKNOWN;
-    if (read == BATCH_READ_FAILED && r->failure == BATCH_FAILURE_READ) return COPIED_TAIL_UNKNOWN;
+    if (read == BATCH_READ_WAIT) return COPIED_TAIL_UNREAD;
+    if (read == BATCH_READ_FAILED && r->failure == BATCH_FAILURE_READ) return COPIED_TAIL_UNREAD;
 
     /* Unlike in kafka_batch_is_same(), a batch that has lost a record differs. */
     if (read == BATCH_READ_OK && own.header.base_offset == theirs->base_offset &&
         own.header.last_offset_delta == theirs->last_offset_delta && own.header.crc == theirs->crc)
         return COPIED_TAIL_EQUAL;
-    return kafka_batch_check_crc(batch) == BATCH_OK ? COPIED_TAIL_DIFFERS : COPIED_TAIL_UNKNOWN;
+    return kafka_batch_check_crc(batch) == BATCH_OK ? COPIED_TAIL_DIFFERS : COPIED_TAIL_INVALID;
 }
 
 enum copied_tail copied_tail_compare(struct partition *p, struct slice records)
 {
     int64_t from = copied_tail_offset(p);
     CHECK(from >= 0);
+    if (!is_in_order(records, from)) return COPIED_TAIL_INVALID;
 
     struct slice batch;
     struct record_batch_header theirs;
+    enum copied_tail found = COPIED_TAIL_INVALID;
     while (copied_tail_end(p) > 0 && kafka_batch_next(&records, &batch, &theirs)) {
-        if (batch_last_offset(&theirs) < first_uncompared(p)) continue;
-        enum copied_tail found = compare_batch(p, batch, &theirs);
+        found = compare_batch(p, batch, &theirs);
         if (found == COPIED_TAIL_DIFFERS) return found;
-        if (found == COPIED_TAIL_UNKNOWN) break;
+        if (found != COPIED_TAIL_EQUAL) break;
         p->follow.compared_end = batch_last_offset(&theirs) + 1;
     }
-    return first_uncompared(p) > from ? COPIED_TAIL_EQUAL : COPIED_TAIL_UNKNOWN;
+    return first_uncompared(p) > from ? COPIED_TAIL_EQUAL : found;
 }

@@ -12,6 +12,8 @@
  *       ELR must keep its records, and its own metadata may be too old to tell.
  *   (3) Nothing is stored. Each leader epoch and each start begins again at the high watermark.
  *   (4) The leader's own compaction and deletions are differences, too. They only cost a new copy.
+ *   (5) Its damage is no difference, because the tail may be the last copy. A follower keeps a tail
+ *       that fills a hole. A corrupt leader that is alone in the ISR demands no comparison.
  */
 #ifndef BROKER_PARTITION_WRITE_COPIED_TAIL_H
 #define BROKER_PARTITION_WRITE_COPIED_TAIL_H
@@ -21,7 +23,8 @@
 enum copied_tail {
     COPIED_TAIL_EQUAL,   /* In at least one more batch. */
     COPIED_TAIL_DIFFERS, /* From copied_tail_offset() on. */
-    COPIED_TAIL_UNKNOWN, /* One of the next two batches is not at hand now. */
+    COPIED_TAIL_UNREAD,  /* Our next batch is not at hand now. */
+    COPIED_TAIL_INVALID, /* The leader's log may be corrupt. */
 };
 
 /* Returns the log end offset if the log has such records that no leader of this epoch has accepted,
@@ -29,6 +32,10 @@ enum copied_tail {
 int64_t copied_tail_end(const struct partition *p);
 /* The leader has refused the fetch at that offset. */
 void copied_tail_begin(struct partition *p);
+/* The next fetch is at the log end again, so the leader can withdraw its demand. */
+void copied_tail_pause(struct partition *p);
+/* Returns whether the leader has a hole in the part that is not compared. */
+bool copied_tail_fills_hole(const struct partition *p);
 /* Returns the offset that the follower must fetch for the comparison; -1: none. */
 int64_t copied_tail_offset(const struct partition *p);
 /* `records` are the response to that fetch. */

@@ -648,11 +648,20 @@ static bool on_comparison_demanded(struct partition *p)
 static bool on_copied_tail(struct partition *p, const struct partition_fetch_result *result)
 {
     if (copied_tail_offset(p) < 0) return true;
+    if (copied_tail_fills_hole(p)) {
+        copied_tail_accept(p);
+        return true;
+    }
     if (result->error == KAFKA_NONE) {
+        /* Other partitions have filled the response. This one keeps its place in the session. */
+        if (result->records.size == 0) return true;
+
         enum copied_tail found = copied_tail_compare(p, result->records);
+        if (found == COPIED_TAIL_INVALID) copied_tail_pause(p);
         if (found != COPIED_TAIL_DIFFERS) return found == COPIED_TAIL_EQUAL;
     } else if (result->error != KAFKA_OFFSET_OUT_OF_RANGE &&
                result->error != KAFKA_OFFSET_MOVED_TO_TIERED_STORAGE) {
+        copied_tail_pause(p);
         return false;
     }
     if (!loans_revoke(p)) return false;

@@ -1,6 +1,9 @@
 /* The uncommitted tail of a mirrored partition's follower, after an ordinary failover. */
 #include <criterion/criterion.h>
 
+#include "broker/partition/write/follow.h"
+#include "journal/format/statement.h"
+#include "proto/kafka/kafka_rebatch.h"
 #include "tests/sim/scenarios/mirrored/three_replicas.h"
 #include "tests/sim/scenarios/removal/quarantined.h"
 #include "tests/sim/world/sim_files.h"
@@ -285,4 +288,103 @@ Test(follower_tails, a_follower_that_does_not_know_that_it_has_left_the_isr_comp
     cr_assert_eq(journal_written(replica(2)->journal), 25);
     cr_assert(id_set_has(&replica(2)->replica.isr, replica(2)->replica.options.self));
     cr_expect_eq(journal_size_bytes(replica(2)->journal), journal_size_bytes(leader()->journal));
+}
+
+/* ---- A leader that has lost a record of the tail ---- */
+
+#define REPLICA_DIR CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0"
+
+/* Broker 0 is alone in the ISR. Broker 2 is down with 10 to 19 above its stored high watermark.
+ * They are committed. Returns the size of a batch. */
+static uint64_t leave_leader_alone(void)
+{
+    set_topic_key("min.insync.replicas", "1");
+    set_policy("compact");
+    copy(0, 10, 3);
+    settle_for(CHECKPOINT_MS);
+    copy(10, 20, 3);
+    settle_for(50);
+    cr_assert_eq(leader()->replica.high_watermark, 20);
+    cr_assert_eq(replica(2)->checkpoint.stored.watermark, 10);
+    sim_node_kill(node(1));
+    sim_node_kill(node(2));
+    settle_for(CHECKPOINT_MS);
+    cr_assert_eq(leader()->replica.isr.count, 1);
+    return journal_size_bytes(leader()->journal) / 20;
+}
+
+/* As `log repair` does. */
+static void make_hole(uint32_t broker, int64_t offset)
+{
+    struct writer log = writer_with(4096);
+    for (int64_t i = 0; i < 20; i++) {
+        if (i == offset) kafka_batch_build_hole(i, i + 1, 3, 0, &log);
+        if (i != offset) source_batch_write((struct source_batch){.offset = i, .epoch = 3}, &log);
+    }
+    struct fs *fs = sim_node_fs(node(broker));
+    struct path path = files_segment(REPLICA_DIR, 0, ".log");
+    struct log_statement stated = {.holes = {1, {{offset, offset + 1}}}};
+    cr_assert_eq(statement_store(fs, REPLICA_DIR, &stated), 0);
+    cr_assert_eq(files_store(fs, &path, log.base, log.size, true), 0);
+    writer_close(&log);
+}
+
+Test(follower_tails, a_replica_that_returns_fills_a_hole_of_the_leader)
+{
+    uint64_t batch_bytes = leave_leader_alone();
+    sim_node_kill(node(0));
+    make_hole(0, 12);
+    restart(0);
+    restart(2);
+    restart(1);
+    cluster_rig_run_ms(&rig, 20000);
+    for (uint32_t i = 0; i < BROKER_COUNT; i++)
+        cr_expect_eq(journal_size_bytes(replica(i)->journal), 20 * batch_bytes, "broker %u", i);
+    cr_expect_eq(quarantined_count(2), 0);
+}
+
+/* `at` is a byte in the header of the batch at offset 12. */
+static void return_to_corrupt_leader(uint64_t at)
+{
+    uint64_t batch_bytes = leave_leader_alone();
+    struct path path = files_segment(REPLICA_DIR, 0, ".log");
+    cr_assert_eq(sim_disk_flip(node(0), path.text, 12 * batch_bytes + at, 5), 0);
+    restart(2);
+    cluster_rig_run_ms(&rig, 20000);
+    cr_expect(id_set_has(&replica(2)->replica.isr, replica(2)->replica.options.self));
+    cr_expect_eq(journal_written(replica(2)->journal), 20);
+    cr_expect_eq(quarantined_count(2), 0);
+}
+
+Test(follower_tails, it_joins_a_leader_with_a_corrupt_base_offset)
+{
+    return_to_corrupt_leader(7);
+}
+
+Test(follower_tails, it_joins_a_leader_with_a_corrupt_length)
+{
+    return_to_corrupt_leader(9);
+}
+
+Test(follower_tails, it_joins_a_leader_with_a_corrupt_checksum)
+{
+    return_to_corrupt_leader(18);
+}
+
+/* After a delay it would be the last of the session again, and other partitions may fill each
+ * response. */
+Test(follower_tails, a_response_without_records_does_not_delay_the_comparison)
+{
+    fail_over_without_tail("compact", 10);
+    copy_again_with_gap();
+    cluster_start(&rig.cluster.brokers[0]);
+    for (int i = 0; replica(0) == NULL || !replica(0)->fetcher.sent.is_for_tail; i++) {
+        cr_assert_lt(i, 1000000);
+        cluster_rig_run_us(&rig, 10);
+    }
+    struct partition *p = (struct partition *)replica(0);
+    struct partition_fetch_result empty = {.leader_epoch = p->replica.leader_epoch};
+    cr_expect(partition_on_fetch_result(p, &empty));
+    cluster_rig_run_ms(&rig, 4 * SETTLE_MS);
+    expect_copy_of_leader(0);
 }
