@@ -269,6 +269,13 @@ static bool converge(struct run *r)
     return true;
 }
 
+/* A fetch may then get a single batch. The waiting fetch of an idle client can fill the memory, and
+ * each other fetch waits for its end (broker/net/pressure.h). */
+static bool has_small_responses(const struct run *r)
+{
+    return r->cluster.options.broker.memory.limits[MEMORY_RESPONSES] <= SMALL_RESPONSES_BYTES;
+}
+
 /* A block in the bucket may have a single batch, so a reader may need a request for each. */
 static uint64_t reading_max_ms(const struct run *r)
 {
@@ -281,27 +288,17 @@ static uint64_t reading_max_ms(const struct run *r)
         /* Nothing is read ahead, so each request also costs the mean round trip of a fetch. */
         read_us += o->world.latency.min_us + o->world.latency.max_us;
     }
+    if (has_small_responses(r)) read_us += MEMORY_WAIT_MS * 1000ull;
     return DRAIN_MAX_MS + count * read_us / 1000;
-}
-
-/* A fetch may get a single batch. That of a share group then waits for the state of the last one,
- * and a reader of the bucket keeps its chunk for seconds, while the others wait for the cache. */
-static bool is_slowed_by_small_responses(const struct run *r)
-{
-    uint64_t bytes = r->cluster.options.broker.memory.limits[MEMORY_RESPONSES];
-    return (r->worker_count > 0 || r->tier_client != NULL) && bytes <= SMALL_RESPONSES_BYTES;
 }
 
 static bool drain(struct run *r)
 {
     uint64_t max_ms = reading_max_ms(r);
-    if (is_slowed_by_small_responses(r)) {
-        max_ms *= 2;
-        /* The waiting fetch of an idle client can fill the memory. Each other fetch then waits
-         * for its end (broker/net/pressure.h), and the backlog grows with the length of the run. */
-        if (r->share_admin != NULL)
-            max_ms += share_outcomes_batches_left(&r->oracles.share) * MEMORY_WAIT_MS;
-    }
+    /* A share fetch also waits for the state of the last one, and the backlog grows with the length
+     * of the run. */
+    if (r->share_admin != NULL && has_small_responses(r))
+        max_ms += DRAIN_MAX_MS + share_outcomes_batches_left(&r->oracles.share) * MEMORY_WAIT_MS;
     return run_until(r, run_is_drained, max_ms, "[liveness] draining");
 }
 
