@@ -30,8 +30,9 @@
       "replica. The replicas have the records.", \
       "When a replica syncs.") \
     X(refetched_log, "[watermark]", \
-      "A follower outside the ISR fetches its log again from a corrupt batch on. Its high " \
-      "watermark cannot be above its log end offset.", \
+      "A follower outside the ISR fetches its log again from a corrupt batch on, or from a " \
+      "gap that ends at its high watermark. Its high watermark cannot be above its log end " \
+      "offset.", \
       "With that truncation.") \
     X(forgotten_fork, "[watermark]", \
       "The metadata have forgotten a fork that a log has recorded, or merged two. A replica " \

@@ -6,6 +6,7 @@
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/storage/recorded_history.h"
+#include "broker/partition/write/copied_tail.h"
 #include "broker/shard.h"
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
@@ -118,6 +119,35 @@ static void read_committed(struct oracles *o, struct cluster_node *n, const stru
     (void)txn_history_update(&o->txns, part);
 }
 
+static bool skip_batch(void *arg, struct slice batch, const struct record_batch_header *header)
+{
+    (void)arg, (void)batch, (void)header;
+    return true;
+}
+
+/* A replica may have compacted above the high watermark that it has stored. Only the comparison of
+ * a copied tail truncates there. */
+static int64_t find_gap(struct cluster_node *n, const struct partition *p)
+{
+    int64_t watermark = p->replica.high_watermark;
+    if (!p->config.is_compacted || p->follow.tail_reader == NULL || copied_tail_end(p) == 0)
+        return watermark;
+
+    char dir[512];
+    cluster_directory(n, p->topic, p->key.topic_id, p->key.partition, dir, sizeof dir);
+    struct disk_log log = {.repair = cluster_repair, .repair_arg = n};
+    bool exists = disk_log_read(&log, sim_node_fs(n->node), dir, watermark, skip_batch, NULL);
+    return exists ? log.next : watermark;
+}
+
+static void note_watermark(struct cluster_node *n, const struct partition *p,
+                           struct replica_view *view)
+{
+    if (view->watermark != p->replica.high_watermark) view->gap_from = p->replica.high_watermark;
+    if (p->state == PARTITION_READY) view->gap_from = find_gap(n, p);
+    view->watermark = p->replica.high_watermark;
+}
+
 static struct replica_view *view_of(struct node_view *node, uint32_t part)
 {
     if (part >= node->view_count) {
@@ -200,9 +230,9 @@ static void check_ends(struct oracles *o, struct cluster_node *n, const struct p
     /* A recreated replica has none. */
     if (r->high_watermark < view->watermark && r->log_start < r->written) {
         struct excused what = excused_part(o->history, part, r->high_watermark, view->watermark);
-        if ((view->is_corrupt || cluster_is_corrupt(o->cluster, n, p->topic, p->key.partition)) &&
-            exception_use(EXCEPTION_refetched_log, what))
-            return;
+        bool is_refetched = r->high_watermark >= view->gap_from || view->is_corrupt ||
+                            cluster_is_corrupt(o->cluster, n, p->topic, p->key.partition);
+        if (is_refetched && exception_use(EXCEPTION_refetched_log, what)) return;
         if (has_cut_other_epochs(p, view)) {
             const struct part_info *log = &o->history->parts[part];
             if (log->has_full_histories && exception_use(EXCEPTION_forgotten_fork, what)) return;
@@ -331,7 +361,7 @@ static void check_partition(struct oracles *o, struct cluster_node *n, const str
     check_role(o, n, p, place, view);
     /* A recreated replica: in a new directory, or reset to the leader's log start offset. */
     if (p->replica.written < view->log.next) view->log = (struct disk_log){0};
-    view->watermark = p->replica.high_watermark;
+    note_watermark(n, p, view);
     view->last_epoch = partition_last_epoch(p);
     view->is_corrupt = journal_corruption(p->journal) != NULL;
     int32_t led_epoch = view->leader_epoch;

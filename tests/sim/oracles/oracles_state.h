@@ -16,6 +16,7 @@
 struct replica_view {
     uint32_t incarnation; /* Of the broker's process; 0: never seen. */
     int64_t watermark;
+    int64_t gap_from; /* Where a gap below the watermark begins; else the watermark. */
     struct txn_offsets checked; /* As a leader. */
     int64_t read_up_to; /* The log is compared below it. */
     int64_t local_start;
