@@ -156,10 +156,13 @@ static void exchange_cleaned(struct partition *p, struct op *op)
 }
 
 /* A follower that may have missed a tombstone copies its log again, unless it may be about to join
- * the ISR (write/follow.h). Returns 0 if it can tell that without this offset. */
-static int64_t epoch_start_for(const struct partition *p, int64_t offset)
+ * the ISR (write/follow.h). Returns 0 if it can tell that without this offset. One that compares
+ * its tail always needs it (write/copied_tail.h). */
+static int64_t epoch_start_for(const struct partition *p, const struct op *op)
 {
     const struct replica *r = &p->replica;
+    int64_t offset = op->fetch.offset;
+    if (offset < op->fetch.uncompared_end) return r->epoch_start;
     if (offset >= p->cleaned.removed_below || r->high_watermark >= r->epoch_start) return 0;
     return partition_gets_gaps(p) ? r->epoch_start : 0;
 }
@@ -174,7 +177,7 @@ static void fill_state(const struct partition *p, struct op *op)
          * until it has the source's first batch. */
         op->fetch.start = lower(op->fetch.start, journal_assigned(p->journal));
         op->fetch.removed_below = p->cleaned.removed_below;
-        op->fetch.epoch_start = epoch_start_for(p, op->fetch.offset);
+        op->fetch.epoch_start = epoch_start_for(p, op);
     }
     if (op->fetch.reported_watermark != op->fetch.high_watermark) op->fetch.has_update = true;
     if (op->fetch.reported_stable != op->fetch.last_stable) op->fetch.has_update = true;

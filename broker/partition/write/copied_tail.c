@@ -8,6 +8,7 @@
 #include "common/base/check.h"
 #include "common/base/min_max.h"
 #include "common/base/zeroed.h"
+#include "common/log_bursts.h"
 #include "proto/meta/meta_holes.h"
 
 #define CHUNK_BYTES (256u << 10)
@@ -68,6 +69,13 @@ int64_t copied_tail_offset(const struct partition *p)
     return p->follow.tail_reader != NULL && copied_tail_end(p) > 0 ? first_uncompared(p) : -1;
 }
 
+/* Only this leader can have committed an offset above the start of its epoch, and it had accepted
+ * the log before it told us. A high watermark at the log start may be that of a reset instead. */
+bool copied_tail_is_from_leader(const struct partition *p, int64_t epoch_start)
+{
+    return p->replica.high_watermark > higher(epoch_start, p->replica.log_start);
+}
+
 bool copied_tail_fills_hole(const struct partition *p)
 {
     const struct meta_partition *state =
@@ -98,7 +106,13 @@ static enum copied_tail compare_batch(struct partition *p, struct slice batch,
     struct read_batch own;
     enum batch_read read = batch_reader_next(r, first_uncompared(p), copied_tail_end(p), &own);
     if (read == BATCH_READ_WAIT) return COPIED_TAIL_UNREAD;
-    if (read == BATCH_READ_FAILED && r->failure == BATCH_FAILURE_READ) return COPIED_TAIL_UNREAD;
+    if (read == BATCH_READ_FAILED && r->failure == BATCH_FAILURE_READ) {
+        log_burst(p->host->env, LOG_WARN,
+                  "%s-%d: cannot read offset %lld to compare it with the leader's; this replica "
+                  "stays out of the ISR until it can",
+                  p->topic, p->key.partition, (long long)first_uncompared(p));
+        return COPIED_TAIL_UNREAD;
+    }
 
     /* Unlike in kafka_batch_is_same(), a batch that has lost a record differs. */
     if (read == BATCH_READ_OK && own.header.base_offset == theirs->base_offset &&

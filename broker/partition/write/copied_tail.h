@@ -10,8 +10,10 @@
  *   (1) Until then, each fetch has `uncompared_end`. One below that offset counts for nothing.
  *   (2) The leader decides whether a comparison is due (read/fetch.c). A follower in the ISR or the
  *       ELR must keep its records, and its own metadata may be too old to tell.
- *   (3) Nothing is stored. Each leader epoch and each start begins again at the high watermark.
- *   (4) The leader's own compaction and deletions are differences, too. They only cost a new copy.
+ *   (3) Nothing is stored. Each leader epoch and each start begins again at the high watermark. If
+ *       this leader has committed that offset, the tail is its own and is not compared.
+ *   (4) This cluster's compaction and deletions are differences, too. They only cost a new copy.
+ *       If a gap is below the truncation, the log end and the high watermark fall to its start.
  *   (5) Its damage is no difference, because the tail may be the last copy. A follower keeps a tail
  *       that fills a hole. A corrupt leader that is alone in the ISR demands no comparison.
  */
@@ -34,6 +36,9 @@ int64_t copied_tail_end(const struct partition *p);
 void copied_tail_begin(struct partition *p);
 /* The next fetch is at the log end again, so the leader can withdraw its demand. */
 void copied_tail_pause(struct partition *p);
+/* Returns whether this leader has accepted the log before a restart, and has sent all the rest.
+ * `epoch_start` is its log end offset when it was elected. */
+bool copied_tail_is_from_leader(const struct partition *p, int64_t epoch_start);
 /* Returns whether the leader has a hole in the part that is not compared. */
 bool copied_tail_fills_hole(const struct partition *p);
 /* Returns the offset that the follower must fetch for the comparison; -1: none. */

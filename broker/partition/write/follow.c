@@ -648,7 +648,10 @@ static bool on_comparison_demanded(struct partition *p)
 static bool on_copied_tail(struct partition *p, const struct partition_fetch_result *result)
 {
     if (copied_tail_offset(p) < 0) return true;
-    if (copied_tail_fills_hole(p)) {
+    bool has_offsets = result->error == KAFKA_NONE || result->error == KAFKA_OFFSET_OUT_OF_RANGE ||
+                       result->error == KAFKA_OFFSET_MOVED_TO_TIERED_STORAGE;
+    if (copied_tail_fills_hole(p) ||
+        (has_offsets && copied_tail_is_from_leader(p, result->epoch_start))) {
         copied_tail_accept(p);
         return true;
     }
@@ -659,14 +662,14 @@ static bool on_copied_tail(struct partition *p, const struct partition_fetch_res
         enum copied_tail found = copied_tail_compare(p, result->records);
         if (found == COPIED_TAIL_INVALID) copied_tail_pause(p);
         if (found != COPIED_TAIL_DIFFERS) return found == COPIED_TAIL_EQUAL;
-    } else if (result->error != KAFKA_OFFSET_OUT_OF_RANGE &&
-               result->error != KAFKA_OFFSET_MOVED_TO_TIERED_STORAGE) {
+    } else if (!has_offsets) {
         copied_tail_pause(p);
         return false;
     }
     if (!loans_revoke(p)) return false;
 
     p->follow.reported_end = 0;
+    p->follow.is_proven = false; /* The leader may have removed a marker of this tail. */
     struct log_facts f = facts_of(p, LOG_EVENT_DIVERGED, result->log_start);
     f.answer.has_common_epoch = true;
     f.answer.offset = copied_tail_offset(p);

@@ -14,6 +14,7 @@
  *
  * `uncompared_end` is a follower's log end offset, while its last records are uncommitted copies
  * from a mirror's source. With OFFSET_NOT_AVAILABLE, the leader demands that it compares them.
+ * The response to a fetch below that offset always has `epoch_start`.
  *
  * `is_mirror` is Jackdaw's tag from a mirror to a source that may be a mirror itself. That source
  * responds with POLICY_VIOLATION for a partition whose own copy is unproved (DESIGN 17.9). */

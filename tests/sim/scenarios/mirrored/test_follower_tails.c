@@ -235,9 +235,17 @@ Test(follower_tails, a_tail_that_the_leader_has_begun_to_delete_is_not_kept)
                  journal_bytes_between(leader()->journal, 12, 25));
 }
 
-/* Broker 2 restarts with 10 to 19 above its stored high watermark. They are committed, and the
- * leader has compacted them. */
-static void restart_after_compaction(const char *min_isr)
+/* Broker 0 leads again in a new leader epoch, or broker 1 does. */
+static void restart_leader(void)
+{
+    sim_node_kill(node(0));
+    restart(0);
+    rig.leader = partition_leads(replica(0)) ? 0 : 1;
+}
+
+/* Broker 2 dies with 10 to 19 above its stored high watermark. They are committed, and the leader
+ * compacts them. */
+static void compact_without_follower(const char *min_isr)
 {
     set_topic_key("min.insync.replicas", min_isr);
     set_policy("compact");
@@ -248,12 +256,26 @@ static void restart_after_compaction(const char *min_isr)
     cr_assert_eq(leader()->replica.high_watermark, 20);
     cr_assert_eq(replica(2)->checkpoint.stored.watermark, 10);
     sim_node_kill(node(2));
-    journal_roll(leader()->journal);
+    for (uint32_t i = 0; i < 2; i++) journal_roll(replica(i)->journal);
     copy(20, 25, 3);
     settle_for(3 * SETTLE_MS);
     cr_assert_eq(journal_cleaned(leader()->journal), 20);
+}
+
+static void restart_after_compaction(const char *min_isr)
+{
+    compact_without_follower(min_isr);
+    restart_leader();
     restart(2);
     expect_logs(0, 25, 3);
+}
+
+Test(follower_tails, a_replica_keeps_the_tail_that_it_has_from_this_leader)
+{
+    compact_without_follower("2");
+    restart(2);
+    expect_logs(0, 25, 3);
+    cr_expect_eq(replica(2)->steps.truncation_count, 0);
 }
 
 Test(follower_tails, a_replica_in_the_elr_keeps_what_the_leader_has_compacted)
@@ -268,6 +290,48 @@ Test(follower_tails, any_other_one_saves_only_its_tail_and_copies_that_again)
     cr_expect_eq(replica(2)->steps.truncation_count, 1);
     cr_expect_eq(quarantined_count(2), 1);
     cr_expect_gt(journal_bytes_between(replica(2)->journal, 0, 10), 0);
+}
+
+/* It may start in the ISR, and leave that before its first fetch. */
+Test(follower_tails, a_truncation_below_removed_markers_copies_the_whole_log_again)
+{
+    compact_without_follower("2");
+    restart_leader();
+    cleaned_on_removal(&leader()->cleaned, 20);
+    cluster_start(&rig.cluster.brokers[2]);
+    for (int i = 0; replica(2) == NULL || !replica(2)->fetcher.sent.is_for_tail; i++) {
+        cr_assert_lt(i, 1000000);
+        cluster_rig_run_us(&rig, 10);
+    }
+    ((struct partition *)replica(2))->follow.is_proven = true;
+    cluster_rig_run_ms(&rig, 4 * SETTLE_MS);
+    expect_copy_of_leader(2);
+}
+
+/* Broker 2 has compacted above its stored high watermark, so a gap is below that. */
+Test(follower_tails, a_truncation_into_a_gap_copies_that_again)
+{
+    set_policy("compact");
+    copy(0, 10, 3);
+    settle_for(CHECKPOINT_MS);
+    copy(10, 20, 3);
+    settle_for(50);
+    journal_roll(replica(2)->journal);
+    copy(20, 25, 3);
+    for (int i = 0; journal_cleaned(replica(2)->journal) < 20; i++) {
+        cr_assert_lt(i, 300);
+        settle_for(10);
+    }
+    cr_assert_eq(replica(2)->checkpoint.stored.watermark, 10);
+    sim_node_kill(node(2));
+    settle_for(4 * SETTLE_MS);
+    restart_leader();
+    restart(2);
+    expect_logs(0, 25, 3);
+    cr_expect_eq(replica(2)->steps.truncation_count, 1);
+    /* Of the first batch it has only the header. */
+    cr_expect_eq(journal_size_bytes(replica(2)->journal),
+                 BATCH_HEADER_SIZE + journal_size_bytes(leader()->journal) / 25 * 24);
 }
 
 /* Broker 2 has the new leader epoch, and then hears nothing from the controller. */
@@ -343,12 +407,13 @@ Test(follower_tails, a_replica_that_returns_fills_a_hole_of_the_leader)
     cr_expect_eq(quarantined_count(2), 0);
 }
 
-/* `at` is a byte in the header of the batch at offset 12. */
-static void return_to_corrupt_leader(uint64_t at)
+/* `at` is a byte in the header of the batch at `offset`. */
+static void return_to_corrupt_leader(uint64_t offset, uint64_t at)
 {
     uint64_t batch_bytes = leave_leader_alone();
+    restart_leader();
     struct path path = files_segment(REPLICA_DIR, 0, ".log");
-    cr_assert_eq(sim_disk_flip(node(0), path.text, 12 * batch_bytes + at, 5), 0);
+    cr_assert_eq(sim_disk_flip(node(0), path.text, offset * batch_bytes + at, 5), 0);
     restart(2);
     cluster_rig_run_ms(&rig, 20000);
     cr_expect(id_set_has(&replica(2)->replica.isr, replica(2)->replica.options.self));
@@ -358,17 +423,22 @@ static void return_to_corrupt_leader(uint64_t at)
 
 Test(follower_tails, it_joins_a_leader_with_a_corrupt_base_offset)
 {
-    return_to_corrupt_leader(7);
+    return_to_corrupt_leader(12, 7);
+}
+
+Test(follower_tails, it_joins_a_leader_with_a_corrupt_base_offset_in_the_last_batch)
+{
+    return_to_corrupt_leader(19, 7);
 }
 
 Test(follower_tails, it_joins_a_leader_with_a_corrupt_length)
 {
-    return_to_corrupt_leader(9);
+    return_to_corrupt_leader(12, 9);
 }
 
 Test(follower_tails, it_joins_a_leader_with_a_corrupt_checksum)
 {
-    return_to_corrupt_leader(18);
+    return_to_corrupt_leader(12, 18);
 }
 
 /* After a delay it would be the last of the session again, and other partitions may fill each
@@ -383,7 +453,8 @@ Test(follower_tails, a_response_without_records_does_not_delay_the_comparison)
         cluster_rig_run_us(&rig, 10);
     }
     struct partition *p = (struct partition *)replica(0);
-    struct partition_fetch_result empty = {.leader_epoch = p->replica.leader_epoch};
+    struct partition_fetch_result empty = {.leader_epoch = p->replica.leader_epoch,
+                                           .epoch_start = 10};
     cr_expect(partition_on_fetch_result(p, &empty));
     cluster_rig_run_ms(&rig, 4 * SETTLE_MS);
     expect_copy_of_leader(0);
