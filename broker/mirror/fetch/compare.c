@@ -58,15 +58,20 @@ static void verify_own_batch(struct partition *p, int64_t offset)
     env_file_unref(p->host->env, range.file);
 }
 
+bool compare_is_lost(struct partition *p, int64_t offset, enum batch_failure failure)
+{
+    if (failure == BATCH_FAILURE_READ || p->state != PARTITION_READY) return false;
+    if (failure == BATCH_FAILURE_BUCKET) return true;
+
+    if (!p->corruption.is_detected) verify_own_batch(p, offset);
+    return p->corruption.is_detected && !corruption_must_report(p);
+}
+
 /* Without the batch, a rewind may cut the whole log. So only a loss ends the attempts. */
 static enum fetch_own_batch on_failure(struct mirror_fetch *f, enum batch_failure failure)
 {
-    struct partition *p = f->partition;
-    if (failure == BATCH_FAILURE_READ || p->state != PARTITION_READY) return FETCH_OWN_UNREADABLE;
-    if (failure == BATCH_FAILURE_CORRUPT) {
-        if (!p->corruption.is_detected) verify_own_batch(p, f->compared_offset);
-        if (!p->corruption.is_detected || corruption_must_report(p)) return FETCH_OWN_UNREADABLE;
-    }
+    if (!compare_is_lost(f->partition, f->compared_offset, failure)) return FETCH_OWN_UNREADABLE;
+
     compare_note_lost(f, failure == BATCH_FAILURE_BUCKET ? "in the bucket" : "on this broker");
     return FETCH_OWN_READ;
 }

@@ -32,4 +32,7 @@ void compare_note_lost(struct mirror_fetch *f, const char *where);
 /* Continues a read of our batch. */
 void compare_advance(struct mirror_fetch *f);
 
+/* Returns whether neither another read nor another replica can supply our batch at `offset`. */
+bool compare_is_lost(struct partition *p, int64_t offset, enum batch_failure failure);
+
 #endif

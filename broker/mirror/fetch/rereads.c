@@ -104,7 +104,7 @@ static struct fetch_mirror *mirror_of(struct source_request *r)
 
 static bool is_usable(const struct mirror_fetch *f)
 {
-    if (fetch_is_rewinding(f) && !f->question.is_open) return false;
+    if (fetch_is_rewinding(f)) return false;
     return fetch_is_active(f) && f->fetcher != NULL && !f->awaits_lookup &&
            f->partition->state == PARTITION_READY &&
            f->truncation_count == f->partition->steps.truncation_count;
@@ -129,22 +129,6 @@ static void on_answer(struct mirror_fetch *f, struct slice records)
               p->topic, p->key.partition, (long long)q->offset);
     proposals_report(f, MIRROR_REPORT_LOST_MARKER, offset > start ? offset : start,
                      journal_assigned(p->journal));
-}
-
-static void on_transactions(struct mirror_fetch *f, const struct fetch_response_partition *a)
-{
-    struct fetch_question *q = &f->question;
-    const struct fetch_response_aborted_transaction *aborted = a->aborted_transactions.items;
-    q->is_open = false;
-    q->has_committed_end = true;
-    q->committed_end = q->offset;
-    if (a->last_stable_offset >= 0 && a->last_stable_offset < q->offset)
-        q->committed_end = a->last_stable_offset;
-    for (int32_t i = 0; i < a->aborted_transactions.count; i++) {
-        if (aborted[i].first_offset >= 0 && aborted[i].first_offset < q->committed_end)
-            q->committed_end = aborted[i].first_offset;
-    }
-    source_session_touch(f);
 }
 
 /* The copy's own fetches find and report the cause. */
@@ -185,9 +169,8 @@ static struct slice valid_batches(struct records records)
 static bool accepts_empty_result(struct mirror_fetch *f)
 {
     struct fetch_mirror *m = f->topic->mirror;
-    /* A wrong guess makes a rewind keep an aborted transaction. Otherwise it costs a new copy. */
-    bool may_lack = fetch_is_rewinding(f) ? f->partition->config.is_compacted
-                                          : fetch_may_lack_tail(f) || m->excludes_compaction;
+    /* A wrong guess costs a new copy. */
+    bool may_lack = fetch_may_lack_tail(f) || m->excludes_compaction;
     if (may_lack && ++f->reread_count >= EMPTY_RESULTS_MAX) return true;
 
     f->reread_ms = fetch_now_ms(m) + RETRY_MS;
@@ -203,11 +186,6 @@ static bool take_result(struct mirror_fetch *f, const struct fetch_response_part
     if (a->partition_index != f->partition->key.partition || !is_usable(f)) return false;
 
     bool is_empty = a->records.size_bytes == 0;
-    if (fetch_is_rewinding(f)) {
-        if (!is_empty || a->last_stable_offset <= all->offset || accepts_empty_result(f))
-            on_transactions(f, a);
-        return true;
-    }
     if (a->high_watermark <= all->offset) return false;
     if (is_empty && !accepts_empty_result(f)) return true;
 
@@ -270,7 +248,7 @@ static const void *build(struct source_request *r, int16_t version, struct arena
     q->max_wait_ms = WAIT_MS;
     q->min_bytes = 1;
     q->max_bytes = (int32_t)all->max_bytes;
-    q->isolation_level = fetch_is_rewinding(f) ? FETCH_READ_COMMITTED : FETCH_READ_UNCOMMITTED;
+    q->isolation_level = FETCH_READ_UNCOMMITTED;
     q->session_epoch = -1; /* None. */
     q->is_mirror = fetch_may_be_copy(all->source_epoch);
     q->topics = (struct fetch_request_topic_array){topic, 1};

@@ -15,8 +15,7 @@ void rereads_end_pass(struct mirror_fetch *f);
 void rereads_on_gap(struct mirror_fetch *f, int64_t source_stable); /* One that is not late. */
 void rereads_wake_at(struct mirror_fetch *f, uint64_t due_ms);
 
-/* If the source has the batch, the commit may be appended. If not, the partition rewinds. In a
- * rewind, it only sets question.committed_end. */
+/* If the source has the batch, the commit may be appended. If not, the partition rewinds. */
 void rereads_ask(struct mirror_fetch *f, int64_t open_offset, int64_t commit_end);
 void rereads_drop_question(struct mirror_fetch *f);
 

@@ -142,18 +142,24 @@ static void suspect_cut(struct mirror_fetch *f, int64_t offset)
     results_suspect(f, MIRROR_STOP_TRUNCATED, text);
 }
 
-/* Returns false while our log is read. The next result of the source leads here again. */
-static bool cut_own_transactions(struct mirror_fetch *f, int64_t offset)
+/* An object shows a transaction as the marker in our tail has ended it, but the source may end it
+ * otherwise. Returns false while our log is read. The next result of the source leads here again.
+ */
+static bool cut_spanning_transactions(struct mirror_fetch *f, int64_t offset, int64_t source_start)
 {
-    struct spanning_result r = spanning_result_of(f->spanning);
-    if (r.cut != offset) {
+    struct partition *p = f->partition;
+    if (!partition_is_remote(p, offset - 1) || offset >= journal_assigned(p->journal)) return true;
+
+    if (spanning_result_of(f->spanning).cut != offset) {
         spanning_close(f->spanning);
-        f->spanning = spanning_open(f->partition, offset);
+        f->spanning = spanning_open(p, offset);
     }
     spanning_advance(f->spanning);
-    r = spanning_result_of(f->spanning);
+    struct spanning_result r = spanning_result_of(f->spanning);
     if (r.state == SPANNING_DONE) {
-        mirrored_cut_bucket(f->partition, r.first_offset);
+        mirrored_cut_bucket(p, r.first_offset);
+        /* They may begin anywhere, so all that the source has is copied again. */
+        if (r.has_lost_batch && source_start >= 0) mirrored_cut_bucket(p, source_start);
     } else if (r.state == SPANNING_FAILED) {
         spanning_close(f->spanning);
         f->spanning = NULL;
@@ -162,25 +168,6 @@ static bool cut_own_transactions(struct mirror_fetch *f, int64_t offset)
         source_session_leave(f);
     }
     return r.state == SPANNING_DONE;
-}
-
-/* An object shows a transaction as the marker in our tail has ended it. If the cut is not in the
- * local log, the source tells which transactions span it. If it has deleted their records, our log
- * does. Returns false while it waits. */
-static bool cut_spanning_transactions(struct mirror_fetch *f, int64_t offset, int64_t source_start)
-{
-    struct partition *p = f->partition;
-    const struct fetch_question *q = &f->question;
-    if (!partition_is_remote(p, offset - 1) || offset >= journal_assigned(p->journal)) return true;
-    if (offset <= source_start) return !mirrored_keeps_start(p) || cut_own_transactions(f, offset);
-
-    if (!q->has_committed_end || q->offset != offset) {
-        rereads_ask(f, offset, 0);
-        source_session_leave(f);
-        return false;
-    }
-    mirrored_cut_bucket(p, q->committed_end);
-    return true;
 }
 
 /* The search has ended. The arguments are those of histories_verdict(). */

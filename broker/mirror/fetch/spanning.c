@@ -1,5 +1,6 @@
 #include "broker/mirror/fetch/spanning.h"
 
+#include "broker/mirror/fetch/compare.h"
 #include "broker/partition/read/batch_reader.h"
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/tier.h"
@@ -38,7 +39,7 @@ struct spanning_search *spanning_open(struct partition *p, int64_t cut)
     s->partition = p;
     s->from = s->next = cut;
     s->limit = journal_assigned(p->journal);
-    s->result = (struct spanning_result){SPANNING_GOES_ON, cut, cut};
+    s->result = (struct spanning_result){SPANNING_GOES_ON, cut, cut, false};
     if (journal_written(p->journal) < s->limit) s->result.state = SPANNING_FAILED;
     batch_reader_init(&s->reader, p, CHUNK_BYTES, on_readable, p);
     s->reader.fails_only_if_lost = true;
@@ -113,15 +114,23 @@ static void begin_earlier_window(struct spanning_search *s)
     s->from = s->next = s->from > size ? s->from - size : 0;
 }
 
-static void end_at_lost_batch(struct spanning_search *s)
+static void on_failure(struct spanning_search *s, enum batch_failure failure)
 {
-    const struct partition *p = s->partition;
+    struct partition *p = s->partition;
+    int64_t offset = s->next;
+    if (failure == BATCH_FAILURE_CORRUPT && offset < journal_start(p->journal))
+        offset = journal_start(p->journal);
+    if (!compare_is_lost(p, offset, failure)) {
+        s->result.state = SPANNING_FAILED;
+        return;
+    }
     log_burst(p->host->env, LOG_WARN,
-              "%s-%d: the batch at offset %lld is lost or corrupt: the rewind may keep a part of a "
-              "transaction that spans offset %lld",
-              p->topic, p->key.partition, (long long)s->next, (long long)s->result.cut);
+              "%s-%d: the batch at offset %lld is lost or corrupt: copying all that the source has "
+              "again; older records may include a part of a transaction that spans offset %lld",
+              p->topic, p->key.partition, (long long)offset, (long long)s->result.cut);
     (void)end_window(s);
     s->result.state = SPANNING_DONE;
+    s->result.has_lost_batch = true;
 }
 
 void spanning_advance(struct spanning_search *s)
@@ -140,10 +149,10 @@ void spanning_advance(struct spanning_search *s)
             } else {
                 s->result.state = SPANNING_DONE;
             }
-        } else if (read == BATCH_READ_FAILED && s->reader.failure == BATCH_FAILURE_READ) {
-            s->result.state = SPANNING_FAILED;
-        } else if (read == BATCH_READ_FAILED || !batch_reader_verify(&s->reader, &b)) {
-            end_at_lost_batch(s);
+        } else if (read == BATCH_READ_FAILED) {
+            on_failure(s, s->reader.failure);
+        } else if (kafka_batch_check_crc(b.bytes) != BATCH_OK) {
+            on_failure(s, s->reader.chunk.is_remote ? BATCH_FAILURE_BUCKET : BATCH_FAILURE_CORRUPT);
         } else {
             note_batch(s, &b);
             s->next = batch_last_offset(&b.header) + 1;
@@ -155,5 +164,5 @@ void spanning_advance(struct spanning_search *s)
 
 struct spanning_result spanning_result_of(const struct spanning_search *s)
 {
-    return s != NULL ? s->result : (struct spanning_result){SPANNING_DONE, -1, -1};
+    return s != NULL ? s->result : (struct spanning_result){SPANNING_DONE, -1, -1, false};
 }

@@ -1,5 +1,5 @@
 /* spanning.h -- finds the transactions that span the cut of a rewind, in our own log
- * (DESIGN 17.13). No producer state tells that if the cut is only in the bucket.
+ * (DESIGN 17.8). No producer state tells that if the cut is only in the bucket.
  *
  * The tail shows the producers that may have one. The log below the cut is then read backwards, in
  * growing windows, until each of them has a marker or a first batch.
@@ -12,14 +12,15 @@
 enum spanning_state {
     SPANNING_GOES_ON, /* In a later turn. */
     SPANNING_WAITS,   /* The partition is marked as changed when it can advance. */
-    SPANNING_DONE,    /* Also at a batch that is lost or corrupt. */
-    SPANNING_FAILED   /* Another search may succeed. */
+    SPANNING_DONE,
+    SPANNING_FAILED /* Another search may succeed. */
 };
 
 struct spanning_result {
     enum spanning_state state;
     int64_t cut;
     int64_t first_offset; /* Of those transactions. The cut if there is none. */
+    bool has_lost_batch;  /* The search has ended there, and may have missed some. */
 };
 
 struct spanning_search;

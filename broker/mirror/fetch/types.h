@@ -89,15 +89,12 @@ struct fetch_times {
     struct fetch_sample copied[2]; /* The records from there on were fetched later. Ascending. */
 };
 
-/* About a transaction that is open here, and whose marker the source may have removed. In a rewind:
- * about the source's transactions that span the cut. */
+/* About a transaction that is open here, and whose marker the source may have removed. */
 struct fetch_question {
     bool is_open;       /* The partition is not fetched until the source has answered. */
-    int64_t offset;     /* Of its first batch; the cut. */
+    int64_t offset;     /* Of its first batch. */
     int64_t commit_end; /* As in struct mirrored_outcome. */
     bool has_batch;     /* The answer. */
-    bool has_committed_end;
-    int64_t committed_end; /* In a rewind: the first offset of an aborted or open one. */
 };
 
 /* A partition's part of a response. */

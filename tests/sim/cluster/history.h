@@ -104,6 +104,7 @@ struct part_copy {
     bool is_cut;           /* The committed log is truncated; the replicas may not be. */
     bool is_first_rewind;  /* Its log had its own records. */
     int64_t cut_offset;    /* Group offsets up to it may stay. */
+    int64_t ended_below;   /* The transactions that begin below it had ended in both logs. */
     int64_t common_end;    /* With the source, before the cut. A new copy cuts below it. */
     int64_t source_end;    /* Of the source's log, at the cut. */
     int64_t objects_start; /* At the cut; 0: the log is not tiered. */

@@ -316,8 +316,10 @@ static void cut(struct mirror_history *m, uint32_t part, int64_t offset)
         m->counts->rewinds++;
         copy->recopied_end = 0;
         copy->common_end = end;
+        copy->ended_below = stable_below(m, part, end);
     } else {
         if (copy->recopied_end < end) copy->recopied_end = end;
+        if (!copy->is_cut) copy->ended_below = offset;
         m->counts->recopies++;
     }
     if (end > offset) end = offset;

@@ -146,8 +146,8 @@
       " is from before the cut.", \
       "When the replica is in sync again.") \
     X(bucket_rewind, "[stopped], [stable], `mirror verify`", \
-      "A rewind cannot lower the start of the objects or copy deleted records again. It keeps a" \
-      " transaction that spans its cut as the source has ended it.", \
+      "A rewind cannot lower the start of the objects or copy deleted records again. It cuts" \
+      " whole objects, and may keep the start of a transaction that ended before the divergence.", \
       "When the source's log start has passed those offsets; for [stopped], with the first" \
       " copied batch.") \
     X(mirror_gap, "[stable]", \

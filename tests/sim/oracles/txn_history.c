@@ -357,9 +357,11 @@ static enum exception explain_stable(struct txn_history *t, uint32_t part,
     int64_t stable = reported.last_stable, end = reported.high_watermark;
     if (reported.log_start > end && reported.log_start <= log->copy.start)
         return EXCEPTION_mirror_gap;
-    /* A rewind keeps the objects of a transaction that the source has committed later. */
-    if (stable > expected && expected < log->copy.cut_offset && expected < log->tier_end &&
-        stable <= txn_history_first_open(t, part, log->copy.cut_offset, end))
+    /* A rewind cuts whole objects, so it may keep the start of a transaction that both logs had. */
+    int64_t ended = log->copy.ended_below;
+    if (ended > log->copy.cut_offset) ended = log->copy.cut_offset;
+    if (stable > expected && expected < ended && expected < log->tier_end &&
+        stable <= txn_history_first_open(t, part, ended, end))
         return EXCEPTION_bucket_rewind;
     if (stable > expected || stable < reported.log_start) return EXCEPTION_NONE;
 
