@@ -199,7 +199,7 @@
     X(unclean_lists_no_aborted, MISTAKES_TRANSACTIONS, \
       3, "after an unclean election, a fetch lists no aborted transactions") \
     X(tier_deletes_inherited, HASTY_COPY, \
-      44, "objects are deleted before a restored topic has copied them") \
+      49, "objects are deleted before a restored topic has copied them") \
     X(tier_trusts_metadata, OLD_FILES, \
       11, "after a takeover, a leader does not compare its log with the bucket") \
     X(tier_trusts_manifest, LOST_OBJECTS, \
