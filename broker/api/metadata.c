@@ -139,7 +139,13 @@ static int16_t why_refused(const struct create_topics_response_topic_array *crea
     return KAFKA_NONE;
 }
 
-static int16_t why_unknown(const struct metadata_request_topic *requested,
+/* Returns whether the cluster may have gone on without this broker, and created topics. */
+static bool is_image_outdated(const struct shard *s)
+{
+    return env_clock_ms(s->env) > s->host.confirmed_ms + s->options->session_ms;
+}
+
+static int16_t why_unknown(const struct shard *s, const struct metadata_request_topic *requested,
                            const struct create_topics_response_topic_array *created,
                            bool may_create)
 {
@@ -147,7 +153,8 @@ static int16_t why_unknown(const struct metadata_request_topic *requested,
     if (topic_name_fault(requested->name) != NULL) return KAFKA_INVALID_TOPIC_EXCEPTION;
     int16_t refused = why_refused(created, requested->name);
     if (refused != KAFKA_NONE) return refused;
-    return may_create ? KAFKA_LEADER_NOT_AVAILABLE : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    return may_create || is_image_outdated(s) ? KAFKA_LEADER_NOT_AVAILABLE
+                                              : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
 /* Orders by topic, then by position in the request. */
@@ -226,8 +233,8 @@ static bool fill_topics(struct shard *s, struct request *r, const struct metadat
             continue;
         }
         kafka_defaults(&schema_metadata_response_topic, out);
-        out->error_code =
-            legal ? why_unknown(&requested[i], &created, may_create(s, q)) : KAFKA_INVALID_REQUEST;
+        out->error_code = legal ? why_unknown(s, &requested[i], &created, may_create(s, q))
+                                : KAFKA_INVALID_REQUEST;
         out->name = legal || requested[i].name.data != NULL ? requested[i].name : slice_of_text("");
         out->topic_id = requested[i].topic_id;
     }

@@ -379,3 +379,31 @@ Test(broker_answers, a_fetch_response_that_cannot_be_encoded_releases_its_files)
     env_file_unref(s->env, range.file);
     rig_close(&r);
 }
+
+static int16_t error_of_absent_topic(struct rig *r)
+{
+    struct metadata_request_topic absent = {.name = slice_of_text("absent")};
+    struct metadata_request q = {.topics = {&absent, 1}};
+    const struct metadata_response *response =
+        rig_answer(r, rig_send(r, KAFKA_API_METADATA, 12, &q), KAFKA_API_METADATA, 12);
+    const struct metadata_response_topic *topic = response->topics.items;
+    cr_assert_eq(response->topics.count, 1);
+    return topic->error_code;
+}
+
+/* It may have been created since. A mirror would stop its copy as deleted. */
+Test(broker_answers, a_broker_without_controllers_does_not_deny_a_topic)
+{
+    struct rig r;
+    rig_open(&r, 1, 1);
+    cr_expect_eq(error_of_absent_topic(&r), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+
+    r.session_due_ms = ENV_NEVER;
+    rig_run_ms(&r, 2 * r.options.session_ms);
+    cr_expect_eq(error_of_absent_topic(&r), KAFKA_LEADER_NOT_AVAILABLE);
+
+    r.session_due_ms = 0;
+    rig_run_ms(&r, r.options.heartbeat_ms);
+    cr_expect_eq(error_of_absent_topic(&r), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    rig_close(&r);
+}
