@@ -1,19 +1,12 @@
 #include "broker/tier/recovery/open_transactions.h"
 
+#include "broker/tier/request.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 
 #define READ_MAX_BYTES (8u << 20)
 #define READS_MAX 64u
-
-struct scan {
-    struct store_call *call;
-    const struct manifest *manifest;
-    struct open_transaction **all;
-    uint64_t bytes;
-    uint32_t read_count;
-    bool is_over;
-};
+#define PLAIN_MAX_BYTES (256u * 1024)
 
 struct open_transaction *open_transactions_find(struct open_transaction *all, int64_t producer_id)
 {
@@ -46,8 +39,9 @@ void open_transactions_close(struct open_transaction **all)
 }
 
 /* A producer's last batch decides, and later blocks were read before. */
-static void note_blocks(struct scan *s, struct slice rest)
+static void note_blocks(struct open_scan *s, struct slice blocks)
 {
+    struct slice rest = blocks;
     struct open_transaction *last = NULL;
     struct slice batch;
     struct record_batch_header h;
@@ -57,16 +51,18 @@ static void note_blocks(struct scan *s, struct slice rest)
         find_or_add(&last, h.producer_id, OPEN_NONE)->outcome =
             is_open ? OPEN_COMMITTED : OPEN_NONE;
     }
-    s->is_over = last == NULL || s->bytes >= READ_MAX_BYTES || s->read_count == READS_MAX;
+    s->effort.read_count++;
+    s->effort.bytes += blocks.size;
+    s->effort.plain_bytes = last == NULL ? s->effort.plain_bytes + blocks.size : 0;
     for (const struct open_transaction *t = last; t != NULL; t = t->hh.next)
-        (void)find_or_add(s->all, t->producer_id, t->outcome);
+        (void)find_or_add(&s->all, t->producer_id, t->outcome);
     open_transactions_close(&last);
 }
 
 /* Reads the last of the first *left blocks. An object's last block may have a single batch, so
  * small ones are read together. */
-static int scan_blocks(struct scan *s, const char *key, const struct object_block *blocks,
-                       uint32_t *left)
+static int scan_blocks(struct open_scan *s, struct store_call *c, const char *key,
+                       const struct object_block *blocks, uint32_t *left)
 {
     CHECK(*left > 0);
 
@@ -74,53 +70,60 @@ static int scan_blocks(struct scan *s, const char *key, const struct object_bloc
     size_t size = 0;
     while (*left > 0 && size < OBJECT_BLOCK_BYTES) size += blocks[--*left].size;
     uint8_t *bytes = zeroed(size);
-    int rc = remote_load_blocks(s->call, key, &blocks[*left], end - *left, bytes);
-    s->bytes += size;
-    s->read_count++;
+    int rc = remote_load_blocks(c, key, &blocks[*left], end - *left, bytes);
     if (rc == 0) note_blocks(s, slice_of(bytes, size));
     free(bytes);
     return rc;
 }
 
-static int scan_object(struct scan *s, const struct object_entry *entry)
+static bool is_at_limit(struct open_effort e)
 {
-    struct remote_key key = manifest_key_of(s->manifest, OBJECT_DATA, entry);
+    return e.plain_bytes >= PLAIN_MAX_BYTES || e.bytes >= READ_MAX_BYTES ||
+           e.read_count >= READS_MAX;
+}
+
+static int scan_object(struct open_scan *s, struct store_call *c, const struct object_entry *entry)
+{
+    struct remote_key key = manifest_key_of(s->finder.manifest, OBJECT_DATA, entry);
     struct object_index index;
-    int rc = remote_load_index(s->call, key.text, entry, &index);
+    int rc = remote_load_index(c, key.text, entry, &index);
     if (rc != 0) return rc;
 
-    for (uint32_t i = 0; s->read_count == 0 && i < index.aborted_count; i++) {
+    for (uint32_t i = 0; s->effort.read_count == 0 && i < index.aborted_count; i++) {
         if (index.aborted[i].last_offset >= entry->end_offset)
-            (void)find_or_add(s->all, index.aborted[i].producer_id, OPEN_ABORTED);
+            (void)find_or_add(&s->all, index.aborted[i].producer_id, OPEN_ABORTED);
     }
-    for (uint32_t left = index.block_count; left > 0 && rc == 0 && !s->is_over;)
-        rc = scan_blocks(s, key.text, index.blocks, &left);
+    for (uint32_t left = index.block_count; left > 0 && rc == 0 && !is_at_limit(s->effort);)
+        rc = scan_blocks(s, c, key.text, index.blocks, &left);
     object_index_close(&index);
     return rc;
 }
 
-static int scan_list(struct scan *s, const struct object_entries *list)
+int open_scan_step(struct open_scan *s, struct store_call *c, const struct manifest *m)
 {
-    int rc = 0;
-    for (uint32_t i = list->count; i > 0 && rc == 0 && !s->is_over; i--)
-        rc = scan_object(s, &list->items[i - 1]);
-    return rc;
+    CHECK(!s->is_over);
+
+    if (s->finder.manifest == NULL) {
+        s->finder.manifest = m;
+        s->offset = INT64_MAX;
+    }
+    struct open_effort before = s->effort;
+    const struct object_entry *entry;
+    int rc = finder_before(&s->finder, c, s->offset, &entry);
+    if (entry != NULL) rc = scan_object(s, c, entry);
+    if (tier_request_is_temporary(rc)) {
+        s->effort = before;
+        return rc;
+    }
+    if (entry != NULL) s->offset = entry->base_offset;
+    s->is_over = rc != 0 || entry == NULL || is_at_limit(s->effort);
+    /* Readers report the damage. Further back, it hides only some committed ones. */
+    s->has_result = s->effort.read_count > 0 && (rc == 0 || object_is_lost(rc));
+    return 0;
 }
 
-int open_transactions_load(struct store_call *c, const struct manifest *m,
-                           struct open_transaction **out)
+void open_scan_close(struct open_scan *s)
 {
-    CHECK(*out == NULL);
-    CHECK(m->pages.count + m->objects.count > 0);
-
-    struct scan s = {.call = c, .manifest = m, .all = out};
-    int rc = scan_list(&s, &m->objects);
-    for (uint32_t i = m->pages.count; i > 0 && rc == 0 && !s.is_over; i--) {
-        struct object_entries page;
-        rc = remote_load_page(c, m, &m->pages.items[i - 1], &page);
-        if (rc == 0) rc = scan_list(&s, &page);
-        object_entries_close(&page);
-    }
-    /* Damage further back hides only some committed ones. */
-    return s.read_count > 0 && (rc == -ERR_ABSENT || rc == -ERR_CORRUPT) ? 0 : rc;
+    finder_close(&s->finder);
+    open_transactions_close(&s->all);
 }

@@ -3,12 +3,13 @@
  *
  * Only stable records are uploaded, so all these transactions have ended. The index of the last
  * object lists each one that has aborted. The others have committed, and only their batches show
- * them. So those are read backwards, until 256 KiB or the rest of an object have no transactional
- * batch, or up to a limit.
+ * them. So those are read backwards, until 256 KiB in a row have no transactional batch, or up to
+ * 8 MiB or 64 reads.
  */
 #ifndef BROKER_TIER_RECOVERY_OPEN_TRANSACTIONS_H
 #define BROKER_TIER_RECOVERY_OPEN_TRANSACTIONS_H
 
+#include "broker/tier/finder.h"
 #include "common/base/hash_table.h"
 #include "journal/remote/load.h"
 
@@ -20,10 +21,27 @@ struct open_transaction {
     UT_hash_handle hh;
 };
 
-/* Adds an entry for each producer that it meets to *out, a uthash that is empty. Returns the errors
- * of load.h. The manifest must have an object. */
-MUST_USE int open_transactions_load(struct store_call *c, const struct manifest *m,
-                                    struct open_transaction **out);
+struct open_effort {
+    uint32_t read_count;
+    uint64_t bytes;
+    uint64_t plain_bytes; /* Since the last read with a transactional batch. */
+};
+
+/* The owner zeroes it. */
+struct open_scan {
+    struct open_transaction *all; /* A uthash, with each producer that it has met. */
+    bool is_over;
+    bool has_result; /* The last object is readable. */
+    struct object_finder finder;
+    int64_t offset; /* The objects from here on are read. */
+    struct open_effort effort;
+};
+
+/* Reads one more object, so that an error does not repeat the others. Returns only temporary
+ * errors, and may then be called again. The manifest must not change. */
+MUST_USE int open_scan_step(struct open_scan *s, struct store_call *c, const struct manifest *m);
+
+void open_scan_close(struct open_scan *s);
 
 /* Returns NULL if the producer has no entry. */
 struct open_transaction *open_transactions_find(struct open_transaction *all, int64_t producer_id);

@@ -360,10 +360,10 @@ static bool maybe_end_transactions(struct tier_upload *u, struct tier_search *s,
     struct tier_markers *m = &u->reconcile.markers;
     forget_markers(m);
     m->tier_end = s->revision.base.end;
-    if (s->transactions_rc != 0 || CANARY(tier_leaves_unended)) return true;
+    if (!s->transactions.has_result || CANARY(tier_leaves_unended)) return true;
 
-    m->transactions = s->transactions;
-    s->transactions = NULL;
+    m->transactions = s->transactions.all;
+    s->transactions.all = NULL;
     append_markers(u);
     return true;
 }

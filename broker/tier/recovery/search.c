@@ -79,21 +79,21 @@ static int find_entry(struct tier_search *s, struct store_call *c)
 static int compare(struct tier_request *r)
 {
     struct tier_search *s = r->owner;
-    const struct revision *v = &s->revision;
-    int rc = 0;
-    if (s->found.summary.object_count > 0) {
-        rc = find_shared_end(s, &r->call);
-        if (rc == 0) rc = find_entry(s, &r->call);
-    }
-    /* Readers report the damage. */
-    s->transactions_rc = -ERR_ABSENT;
-    if (rc != 0 || !s->needs_transactions || v->is_lost || v->manifest.end != v->base.end)
-        return rc;
-    if (v->manifest.pages.count + v->manifest.objects.count == 0) return 0;
+    int rc = find_shared_end(s, &r->call);
+    return rc != 0 ? rc : find_entry(s, &r->call);
+}
 
-    open_transactions_close(&s->transactions);
-    s->transactions_rc = open_transactions_load(&r->call, &v->manifest, &s->transactions);
-    return tier_request_is_temporary(s->transactions_rc) ? s->transactions_rc : 0;
+static bool lacks_transactions(const struct tier_search *s)
+{
+    const struct revision *v = &s->revision;
+    return s->needs_transactions && !s->transactions.is_over && !v->is_lost &&
+           v->manifest.end == v->base.end;
+}
+
+static int read_transactions(struct tier_request *r)
+{
+    struct tier_search *s = r->owner;
+    return open_scan_step(&s->transactions, &r->call, &s->revision.manifest);
 }
 
 static int check_tiered(struct tier_request *r)
@@ -215,6 +215,12 @@ static void note_lost_manifest(struct tier_search *s)
               p->key.partition, s->request.call.cause);
 }
 
+/* The store responds, so no partition may stop waiting for its search (reconcile.h, rule 2). */
+static void note_progress(struct tier_search *s)
+{
+    s->host->tier.uploads->searched_ms = env_now_ms(s->host->env);
+}
+
 /* Rule 3. Returns whether the found manifest has further offsets to check. */
 static bool prepare_check(struct tier_search *s)
 {
@@ -228,8 +234,7 @@ static bool prepare_check(struct tier_search *s)
             .dir = s->revision.dir, .committed = *t, .read_bytes = CHECK_READ_BYTES};
         s->checked_end = t->start;
     }
-    /* The store responds, so no partition may stop waiting for its search (reconcile.h, rule 2). */
-    s->host->tier.uploads->searched_ms = env_now_ms(s->host->env);
+    note_progress(s);
     return s->checked_end < t->end;
 }
 
@@ -250,7 +255,10 @@ static void on_step(struct tier_request *r, int rc)
     } else if (prepare_check(s)) {
         tier_request_start(s->host, r, s, s->found.summary.is_copy ? check_copy : check_tiered,
                            on_step);
-    } else if (s->found.summary.object_count > 0 || s->needs_transactions) {
+    } else if (lacks_transactions(s)) {
+        note_progress(s);
+        tier_request_start(s->host, r, s, read_transactions, on_step);
+    } else if (s->found.summary.object_count > 0) {
         tier_request_start(s->host, r, s, compare, on_last_request);
     } else {
         s->on_ended(s, 0);
@@ -293,6 +301,6 @@ void search_close(struct tier_search *s)
     stored_objects_close(&s->names);
     manifest_close(&s->next.manifest);
     manifest_close(&s->found.manifest);
-    open_transactions_close(&s->transactions);
+    open_scan_close(&s->transactions);
     free(s);
 }

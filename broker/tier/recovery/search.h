@@ -59,12 +59,11 @@ struct tier_search {
     /* Results. */
     struct object_id highest; /* Of all manifests. */
     struct search_manifest found;
-    int64_t shared_end; /* Of the last object that it and the committed one list; 0: none. */
-    bool has_entry;     /* The quarantine has it already. */
+    int64_t shared_end;    /* Of the last object that it and the committed one list; 0: none. */
+    bool has_entry;        /* The quarantine has it already. */
     int64_t missing_count; /* Its offsets that the check has not found. */
     bool is_last_corrupt;  /* The manifest with the highest name was passed over. */
-    int transactions_rc;
-    struct open_transaction *transactions;
+    struct open_scan transactions;
     struct set_aside entry;
 };
 

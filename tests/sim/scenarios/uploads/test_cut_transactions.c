@@ -6,6 +6,7 @@
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/storage/mover.h"
 #include "broker/partition/write/produce.h"
+#include "broker/tier/recovery/reconcile.h"
 #include "proto/config/topic_configs.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/cluster/elect_leaders.h"
@@ -60,8 +61,8 @@ static int16_t try_in_transaction(int64_t producer_id, int32_t sequence)
     return cluster_rig_await(r);
 }
 
-/* The bucket ends at 10, after the records of two transactions and before their markers. */
-static void open_with_cut_transactions(uint32_t broker_count)
+/* The bucket ends at `end`, after the records of two transactions and before their markers. */
+static void open_with_bucket_end(uint32_t broker_count, uint32_t end)
 {
     struct cluster_options o = upload_rig_options(broker_count);
     o.broker.tier.block_bytes = 1; /* The last block has no transactional batch. */
@@ -71,11 +72,16 @@ static void open_with_cut_transactions(uint32_t broker_count)
     upload_rig_fill(r, 0, 7);
     write_in_transaction(ABORTS, 0);
     write_in_transaction(COMMITS, 0);
-    upload_rig_fill(r, 0, 2);
+    upload_rig_fill(r, 0, end - 8);
     produce_end_transaction(first(), ABORTS, false);
     produce_end_transaction(first(), COMMITS, true);
     upload_rig_fill(r, 0, 1);
-    AWAIT(tier()->end == 10);
+    AWAIT(tier()->end == end);
+}
+
+static void open_with_cut_transactions(uint32_t broker_count)
+{
+    open_with_bucket_end(broker_count, 10);
 }
 
 static void note_aborted(void *offset, const struct aborted_txn *txn)
@@ -151,6 +157,15 @@ Test(cut_transactions, a_reset_ends_the_transactions_at_the_tier_end_as_they_hav
     char markers[8];
     cr_expect_eq(read_committed(markers), 3);
     cr_expect_str_eq(markers, "ACC");
+}
+
+Test(cut_transactions, objects_without_transactional_batches_hide_no_commit)
+{
+    open_with_bucket_end(1, 100);
+    s3->faults.error_ppm = 200000; /* An error does not repeat the earlier reads. */
+    lose_disk();
+    AWAIT(has_leader() && reconcile_is_done(first()->tier.upload));
+    cr_expect_eq(journal_assigned(first()->journal), 102, "both markers follow");
 }
 
 Test(cut_transactions, markers_that_a_full_disk_has_dropped_are_appended_again_before_any_write)
