@@ -212,9 +212,10 @@ void write_out_note_write(struct journal *j)
 
 /* The write waits on the owner's thread and not in an I/O thread: a thread that waits for the disk
  * cannot be killed, and keeps the connections of a killed broker open. The end of the journal's own
- * write-out leads here again. */
+ * write-out leads here again. Only batches wait: an owner expects a delay only after it appends. */
 bool write_out_delays_write(struct journal *j)
 {
+    if (j->pending.count == 0) return false;
     if (CANARY(delay_forever) && j->delay_until_ms != 0) return true;
     if (!target_applies(j) || j->dirty->bytes <= j->dirty->target_bytes) return false;
     if (!j->is_writing_out || !journal_is_bulk(j) || j->sync_writes || j->sync_wanted) return false;

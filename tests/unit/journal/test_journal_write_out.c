@@ -191,13 +191,18 @@ static void open_with_target(uint32_t bulk_bytes, bool applies)
     rig_open(r);
 }
 
-/* Appends a batch while a backlog above the target is being written out. */
-static bool is_write_delayed(void)
+static void write_out_backlog(void)
 {
     rig_fill(r, 20, 1, 1000);
     journal_write_out(r->j, JOURNAL_KEEP_CACHED);
     cr_assert_gt(budget.bytes, budget.target_bytes);
     cr_assert_eq(r->queued, 1);
+}
+
+/* Appends a batch while a backlog above the target is being written out. */
+static bool is_write_delayed(void)
+{
+    write_out_backlog();
     (void)rig_append(r,
                      (struct rig_batch){.offset = journal_assigned(r->j), .count = 1, .epoch = 1});
     journal_flush(r->j);
@@ -222,6 +227,17 @@ Test(journal_write_out, the_delay_ends_although_the_disk_hangs)
     cr_expect_eq(r->queued, 1);
     r->env.now_ms += 1;
     journal_tick(r->j);
+    cr_expect_eq(r->queued, 2);
+    rig_run_all(r);
+}
+
+/* Retention rolls the logs of idle partitions, which get no ticks. */
+Test(journal_write_out, a_roll_without_batches_is_not_delayed)
+{
+    open_with_target(1024, true);
+    write_out_backlog();
+    journal_roll(r->j);
+    cr_expect_not(journal_needs_tick(r->j));
     cr_expect_eq(r->queued, 2);
     rig_run_all(r);
 }
