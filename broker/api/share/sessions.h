@@ -8,7 +8,7 @@
 /* Returns the member's session, or NULL. */
 struct share_session *share_session_find(struct shard *s, struct slice group, struct slice member);
 
-/* Returns an empty session, or NULL at the limit. A member that had one keeps its records. */
+/* Returns an empty session, or NULL at the limit. The one on this shard keeps its records. */
 struct share_session *share_session_open(struct shard *s, struct conn *c, struct slice group,
                                          struct slice member);
 

@@ -28,7 +28,7 @@ static bool is_alike(const struct share_run *a, const struct share_run *b)
     return a->state == b->state && a->delivery_count == b->delivery_count &&
            a->due_ms == b->due_ms && a->batch_first == b->batch_first &&
            a->is_control == b->is_control && a->is_rejected == b->is_rejected &&
-           a->member.session == b->member.session && share_member_is(&a->member, &b->member);
+           a->member.session == b->member.session;
 }
 
 static void append(struct share_runs *runs, const struct share_run *run)

@@ -9,7 +9,7 @@
 #define WINDOW_NEVER UINT64_MAX
 
 struct share_member {
-    uint64_t session; /* Unique in the broker. */
+    uint64_t session; /* Unique in the broker. It owns the locks. */
     uint8_t id_size;
     uint8_t id[SHARE_MEMBER_ID_MAX];
 };
@@ -82,11 +82,6 @@ static inline bool run_is_finished(const struct share_run *run)
 static inline bool run_is_available(const struct share_run *run)
 {
     return run->state == SHARE_AVAILABLE && run->due_ms == 0;
-}
-
-static inline bool share_member_is(const struct share_member *a, const struct share_member *b)
-{
-    return a->id_size == b->id_size && memcmp(a->id, b->id, a->id_size) == 0;
 }
 
 #endif

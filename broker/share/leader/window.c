@@ -288,10 +288,7 @@ static void apply_ack(struct window *w, const struct acknowledging *k, struct sh
         run->is_rejected = true;
         give_up(w, k->settings, run);
         break;
-    case SHARE_ACK_RENEW:
-        run->due_ms = k->now_ms + k->settings->lock_ms;
-        run->member = *k->member; /* It may have a new session. */
-        break;
+    case SHARE_ACK_RENEW: run->due_ms = k->now_ms + k->settings->lock_ms; break;
     }
     w->is_changed |= type != SHARE_ACK_RENEW;
     runs_change(w, run);
@@ -310,7 +307,8 @@ static const char *acknowledge_batch(struct window *w, struct acknowledging *k,
         int8_t type = types[has_one_type ? 0 : at - b->first_offset];
         if (run.state != SHARE_ACQUIRED)
             return "The record is not acquired; its lock may have expired.";
-        if (!share_member_is(&run.member, k->member)) return "Another member has the record.";
+        if (run.member.session != k->member->session)
+            return "Another member or session has the record.";
         if (type == SHARE_ACK_RENEW && !k->settings->allows_renew)
             return "Renewing acquisition locks is not enabled for the group.";
 

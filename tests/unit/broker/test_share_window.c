@@ -164,6 +164,21 @@ Test(share_window, a_refused_acknowledgement_changes_nothing)
     cr_expect_eq(ack(&A, 0, 9, SHARE_ACK_ACCEPT), KAFKA_INVALID_RECORD_STATE, "before the timer");
 }
 
+Test(share_window, a_late_request_of_an_old_session_does_not_end_a_later_delivery)
+{
+    const struct share_member reconnected = {3, 1, "a"};
+    t.settings.delivery_limit = 2;
+    t.log_end = t.batch_records = 1;
+    GETS(A, 1, "0-0#1");
+    pass(LOCK_MS);
+    GETS(reconnected, 1, "0-0#2");
+    for (int8_t type = SHARE_ACK_GAP; type <= SHARE_ACK_RENEW; type++)
+        cr_expect_eq(ack(&A, 0, 0, type), KAFKA_INVALID_RECORD_STATE, "type %d", type);
+    window_release(&t.w, &t.settings, A.session, t.now_ms);
+    ACKS(reconnected, 0, 0, ACCEPT);
+    cr_expect_eq(t.w.totals.accepted, 1);
+}
+
 Test(share_window, malformed_acknowledgements_are_recognized)
 {
     int8_t types[] = {1, 1, 4, 5, -1};
