@@ -167,6 +167,7 @@ struct history {
     struct sim *sim;
     struct cluster *cluster;
     struct history *peer; /* Of the other cluster, which shares the ids of records; or NULL. */
+    bool is_final;        /* Its producers have stopped for the final check. */
     uint64_t record_count;
     uint64_t record_capacity;
     struct record_info *records;

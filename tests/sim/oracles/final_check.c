@@ -58,6 +58,13 @@ static void note_found(struct validate *j, const struct committed_batch *b)
     }
 }
 
+/* A log is committed to its end, unless a mirror still copies it from a source that is written. */
+static bool must_be_committed(const struct validate *j, int64_t offset)
+{
+    const struct part_info *log = &j->history->parts[j->part];
+    return offset < log->committed_end || !log->copy.is_mirrored || j->history->peer->is_final;
+}
+
 static bool visit_batch(void *arg, struct slice batch, const struct record_batch_header *header)
 {
     struct validate *j = arg;
@@ -84,9 +91,10 @@ static bool visit_batch(void *arg, struct slice batch, const struct record_batch
         return false;
     }
     j->next = batch_last_offset(header) + 1;
-    /* The entire log is committed by now. */
-    mirror_history_batch(j->oracles->mirror, j->part, batch, header, j->who);
-    history_committed(h, j->part, batch, header, j->who);
+    if (must_be_committed(j, header->base_offset)) {
+        mirror_history_batch(j->oracles->mirror, j->part, batch, header, j->who);
+        history_committed(h, j->part, batch, header, j->who);
+    }
     if (sim_violated(h->sim) != NULL) return false;
     if (kafka_batch_check_crc(batch) != BATCH_OK) {
         sim_violation(h->sim, "[final] %s on %s is corrupt at %lld", history_part_name(h, j->part),
@@ -251,6 +259,7 @@ void final_check(struct cluster *cluster, struct history *history, struct oracle
 {
     struct validate j = {
         .cluster = cluster, .history = history, .oracles = oracles, .nemesis = nemesis};
+    history->is_final = true;
     check_connections(cluster);
     for (uint64_t i = 0; i < history->record_count; i++) history->records[i].found = 0;
     for (uint32_t i = 0; i < history->part_count && sim_violated(cluster->sim) == NULL; i++) {
