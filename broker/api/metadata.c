@@ -139,13 +139,7 @@ static int16_t why_refused(const struct create_topics_response_topic_array *crea
     return KAFKA_NONE;
 }
 
-/* Returns whether the cluster may have gone on without this broker, and created topics. */
-static bool is_image_outdated(const struct shard *s)
-{
-    return env_clock_ms(s->env) > s->host.confirmed_ms + s->options->session_ms;
-}
-
-static int16_t why_unknown(const struct shard *s, const struct metadata_request_topic *requested,
+static int16_t why_unknown(const struct metadata_request_topic *requested,
                            const struct create_topics_response_topic_array *created,
                            bool may_create)
 {
@@ -153,8 +147,7 @@ static int16_t why_unknown(const struct shard *s, const struct metadata_request_
     if (topic_name_fault(requested->name) != NULL) return KAFKA_INVALID_TOPIC_EXCEPTION;
     int16_t refused = why_refused(created, requested->name);
     if (refused != KAFKA_NONE) return refused;
-    return may_create || is_image_outdated(s) ? KAFKA_LEADER_NOT_AVAILABLE
-                                              : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    return may_create ? KAFKA_LEADER_NOT_AVAILABLE : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
 /* Orders by topic, then by position in the request. */
@@ -233,8 +226,8 @@ static bool fill_topics(struct shard *s, struct request *r, const struct metadat
             continue;
         }
         kafka_defaults(&schema_metadata_response_topic, out);
-        out->error_code = legal ? why_unknown(s, &requested[i], &created, may_create(s, q))
-                                : KAFKA_INVALID_REQUEST;
+        out->error_code =
+            legal ? why_unknown(&requested[i], &created, may_create(s, q)) : KAFKA_INVALID_REQUEST;
         out->name = legal || requested[i].name.data != NULL ? requested[i].name : slice_of_text("");
         out->topic_id = requested[i].topic_id;
     }
@@ -253,6 +246,7 @@ static bool answer_now(struct shard *s, struct request *r, const struct metadata
     if (q->include_cluster_authorized_operations)
         response.cluster_authorized_operations = ACL_OF_CLUSTER;
     response.cluster_id = slice_of_text(s->image.cluster_id);
+    response.is_unconfirmed = env_clock_ms(s->env) > shard_confirmed_ms(s) + s->options->session_ms;
     if (!fill_brokers(s, r, &response) || !fill_topics(s, r, q, is_late, &response)) {
         log_error(s->env, "the response to a Metadata request is larger than the scratch memory");
         request_answer_nothing(s, r, true);

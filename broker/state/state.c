@@ -18,6 +18,11 @@ bool shard_has_stale_metadata(const struct shard *s)
     return !s->is_current && env_now_ms(s->env) - s->opened_ms > SHARD_BEHIND_MS;
 }
 
+uint64_t shard_confirmed_ms(const struct shard *s)
+{
+    return s->host.confirmed_ms != 0 ? s->host.confirmed_ms : s->opened_ms;
+}
+
 bool shard_is_starting(const struct shard *s)
 {
     bool is_ready = s->is_current && s->has_served && !s->awaits_unfencing;

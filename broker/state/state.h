@@ -388,6 +388,10 @@ void shard_post(struct shard *s, uint32_t to, struct post *post);
  * for at most two seconds. With an authorizer, they also wait after the broker was fenced. */
 bool shard_is_starting(const struct shard *s);
 
+/* Returns the time up to which a current image has all committed metadata. Before the first
+ * confirmation that is the start, because the registration follows it. */
+uint64_t shard_confirmed_ms(const struct shard *s);
+
 /* Returns whether the metadata are still not current after that time. Clients should use another
  * broker. */
 bool shard_has_stale_metadata(const struct shard *s);

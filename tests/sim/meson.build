@@ -137,6 +137,10 @@ test('outcomes', executable('test_outcomes', 'scenarios/outcomes/test_lost_marke
   'scenarios/broker_rig.c', 'scenarios/uploads/upload_rig.c', include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [cluster_rig, sim_world, raft, broker, replica, journal, controller, meta, proto, security, common]), env: no_fill, timeout: 120)
 
+test('missing_topics', executable('test_missing_topics', 'scenarios/mirrored/test_missing_topics.c', 'scenarios/broker_rig.c',
+  include_directories: root, c_args: unit_args, dependencies: criterion, link_args: '-Wl,--wrap=source_send',
+  link_with: [sim_world, broker, replica, journal, meta, proto, common]), env: no_fill, timeout: 120)
+
 test('mirrored_logs', executable('test_mirrored_logs', 'scenarios/mirrored/test_mirrored_leader.c',
   'scenarios/mirrored/test_mirrored_replicas.c', 'scenarios/mirrored/source_batches.c', 'scenarios/broker_rig.c',
   'scenarios/mirrored/test_rewind_crashes.c', 'scenarios/mirrored/test_deleted_transactions.c', 'scenarios/mirrored/test_missed_elections.c',

@@ -31,7 +31,7 @@ static uint64_t broker_bit(int32_t id)
 }
 
 /* Any broker may be stale, so all must report an earlier epoch, and none a later one in between. */
-static bool is_confirmed(struct mirror_fetch *f)
+static bool do_all_agree(struct mirror_fetch *f)
 {
     struct fetch_lookup *l = &f->topic->mirror->lookup;
     if (f->failure_count < RETRIES_LASTING) return false;
@@ -56,7 +56,8 @@ static void stop_restored(struct mirror_fetch *f, int32_t epoch)
     proposals_add(f, FETCH_PROPOSAL_STOP, -1);
 }
 
-static void on_partition(struct mirror_fetch *f, const struct metadata_response_partition *found)
+static void on_partition(struct mirror_fetch *f, const struct metadata_response_partition *found,
+                         bool is_unconfirmed)
 {
     const char *stale = "the source reports an earlier leader epoch than before";
     /* A broker of Redpanda that does not know the leader guesses one. Real epochs begin at 1. */
@@ -73,7 +74,7 @@ static void on_partition(struct mirror_fetch *f, const struct metadata_response_
         return; /* Its leader decides. */
     } else if (!has_leader) {
         retries_on_error(f, KAFKA_LEADER_NOT_AVAILABLE);
-    } else if (!is_before || !is_confirmed(f)) {
+    } else if (!is_before || is_unconfirmed || !do_all_agree(f)) {
         retries_add(f, stale);
     } else if (uuid_is_zero(f->topic->source_id)) {
         results_suspect(f, MIRROR_STOP_RECREATED, stale);
@@ -100,7 +101,8 @@ static void end_lookup(struct fetch_topic *t, const char *fault)
     if (is_active) retries_look_up(t, REFRESH_MS);
 }
 
-static void on_topic(struct fetch_topic *t, const struct metadata_response_topic *found)
+static void on_topic(struct fetch_topic *t, const struct metadata_response_topic *found,
+                     bool is_unconfirmed)
 {
     char text[FETCH_TEXT_SIZE];
     const char *fault = retries_topic_fault(t, found, text);
@@ -110,7 +112,7 @@ static void on_topic(struct fetch_topic *t, const struct metadata_response_topic
         if (f == NULL || !fetch_is_active(f) || f->lookup_number == t->mirror->lookup.number)
             continue;
         f->lookup_number = t->mirror->lookup.number;
-        on_partition(f, &parts[i]);
+        on_partition(f, &parts[i], is_unconfirmed);
     }
     end_lookup(t,
                fault != NULL ? fault : retries_error_fault(KAFKA_UNKNOWN_TOPIC_OR_PARTITION, text));
@@ -139,7 +141,7 @@ static void on_response(struct source_request *r, const void *response, struct b
     const struct metadata_response_topic *topics = a->topics.items;
     for (int32_t i = 0; i < a->topics.count; i++) {
         struct fetch_topic *t = fetch_topic_by_name(m, topics[i].name);
-        if (t != NULL && t->is_asked) on_topic(t, &topics[i]);
+        if (t != NULL && t->is_asked) on_topic(t, &topics[i], a->is_unconfirmed);
     }
     while (!TAILQ_EMPTY(&l->asked))
         end_lookup(TAILQ_FIRST(&l->asked), "the source does not report the topic");

@@ -185,8 +185,10 @@ static bool is_other_topic(const struct meta_topic *here, struct uuid id, int32_
 static void on_votes(struct sync_request *r, const void *message)
 {
     const struct metadata_response *response = message;
+    if (response->brokers.count <= 0 || response->is_unconfirmed) return;
+
     const struct metadata_response_topic *from = response->topics.items;
-    for (int32_t i = 0; response->brokers.count > 0 && i < response->topics.count; i++) {
+    for (int32_t i = 0; i < response->topics.count; i++) {
         struct sync_topic *t = sync_topic_by_name(r->sync, from[i].name);
         const struct meta_topic *here = meta_topic_by_name(r->sync->host->image, from[i].name);
         if (t == NULL || !sync_mirrors(r->sync, here)) continue;

@@ -3,17 +3,11 @@
 #include "broker/net/authorization/types.h"
 #include "common/base/check.h"
 
-/* The registration follows the start, and the ACLs are not used before the image has it. */
-static uint64_t confirmed_ms(const struct shard *s)
-{
-    return s->host.confirmed_ms != 0 ? s->host.confirmed_ms : s->opened_ms;
-}
-
 static uint64_t stale_from_ms(const struct shard *s)
 {
     const struct authorization *a = s->authorization;
     uint64_t max_ms = CANARY(acl_no_staleness) ? 0 : a->options->staleness_max_ms;
-    return max_ms == 0 ? ENV_NEVER : confirmed_ms(s) + max_ms;
+    return max_ms == 0 ? ENV_NEVER : shard_confirmed_ms(s) + max_ms;
 }
 
 bool staleness_allows_acls(const struct shard *s)
@@ -41,7 +35,7 @@ uint64_t staleness_turn(struct shard *s)
         log_warn(s->env,
                  "no controller has confirmed the ACLs for %llu ms (authorizer.max.staleness.ms): "
                  "until one does, this broker serves only super users and other brokers",
-                 (unsigned long long)(env_now_ms(s->env) - confirmed_ms(s)));
+                 (unsigned long long)(env_now_ms(s->env) - shard_confirmed_ms(s)));
     } else if (!is_stale && a->has_logged_stale) {
         log_info(s->env, "the ACLs are current again: this broker serves all clients");
     }

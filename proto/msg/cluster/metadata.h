@@ -2,6 +2,9 @@
  *
  * A null list of topics asks for all of them, and so does an empty one in version 0, which has no
  * null.
+ *
+ * `is_unconfirmed` is Jackdaw's tag, for mirrors: no controller has confirmed the broker's metadata
+ * for a session timeout. The cluster may have gone on without it.
  */
 #ifndef PROTO_MSG_CLUSTER_METADATA_H
 #define PROTO_MSG_CLUSTER_METADATA_H
@@ -49,7 +52,8 @@
     F(T, I32,                      controller_id,                 1,  ANY, -1, IGNORABLE)        \
     A(T, metadata_response_topic,  topics,                        0,  ANY, ENTRIES)              \
     F(T, I32,                      cluster_authorized_operations, 8,  10, INT32_MIN, OPERATIONS) \
-    F(T, I16,                      error_code,                    13, ANY, 0, IGNORABLE)
+    F(T, I16,                      error_code,                    13, ANY, 0, IGNORABLE)         \
+    F(T, BOOL,                     is_unconfirmed,                9,  ANY, 0, TAG(20000), IGNORABLE)
 /* clang-format on */
 
 DECLARE(METADATA_REQUEST_TOPIC, metadata_request_topic);

@@ -380,30 +380,51 @@ Test(broker_answers, a_fetch_response_that_cannot_be_encoded_releases_its_files)
     rig_close(&r);
 }
 
-static int16_t error_of_absent_topic(struct rig *r)
+/* The error is Kafka's in either case. */
+static bool is_unconfirmed(struct rig *r, int16_t version)
 {
     struct metadata_request_topic absent = {.name = slice_of_text("absent")};
     struct metadata_request q = {.topics = {&absent, 1}};
     const struct metadata_response *response =
-        rig_answer(r, rig_send(r, KAFKA_API_METADATA, 12, &q), KAFKA_API_METADATA, 12);
+        rig_answer(r, rig_send(r, KAFKA_API_METADATA, version, &q), KAFKA_API_METADATA, version);
     const struct metadata_response_topic *topic = response->topics.items;
     cr_assert_eq(response->topics.count, 1);
-    return topic->error_code;
+    cr_expect_eq(topic->error_code, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    return response->is_unconfirmed;
 }
 
-/* It may have been created since. A mirror would stop its copy as deleted. */
-Test(broker_answers, a_broker_without_controllers_does_not_deny_a_topic)
+/* The topic may have been created since. A mirror would stop its copy as deleted. */
+Test(broker_answers, a_broker_without_controllers_says_that_its_metadata_are_unconfirmed)
 {
     struct rig r;
     rig_open(&r, 1, 1);
-    cr_expect_eq(error_of_absent_topic(&r), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    cr_expect_not(is_unconfirmed(&r, 12));
 
     r.session_due_ms = ENV_NEVER;
     rig_run_ms(&r, 2 * r.options.session_ms);
-    cr_expect_eq(error_of_absent_topic(&r), KAFKA_LEADER_NOT_AVAILABLE);
+    cr_expect(is_unconfirmed(&r, 9) && is_unconfirmed(&r, 13));
+    cr_expect_not(is_unconfirmed(&r, 8), "it has no tags");
 
     r.session_due_ms = 0;
     rig_run_ms(&r, r.options.heartbeat_ms);
-    cr_expect_eq(error_of_absent_topic(&r), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    cr_expect_not(is_unconfirmed(&r, 12));
+    rig_close(&r);
+}
+
+static void let_the_clock_run(struct rig *r)
+{
+    rig_run_ms(r, 60000);
+}
+
+/* It serves when its image shows it as unfenced. The reply to a heartbeat tells that later. */
+Test(broker_answers, a_broker_that_has_just_started_counts_as_confirmed)
+{
+    struct rig r;
+    rig_open_prepared(&r, 1, let_the_clock_run);
+    r.session_due_ms = ENV_NEVER;
+    rig_run_ms(&r, 10);
+    r.shards[0]->confirmations = (struct confirmations){0};
+    r.shards[0]->host.confirmed_ms = 0;
+    cr_expect_not(is_unconfirmed(&r, 12));
     rig_close(&r);
 }
