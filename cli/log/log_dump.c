@@ -436,7 +436,7 @@ static void dump_aborted(struct log_dump *d, const char *path, int64_t base, str
                t->producer_id, t->first_offset, t->last_offset, t->stable_offset);
     }
     check_aborted(d, path, base, &a);
-    printf("%s: %zu aborted transactions\n", path, a.count);
+    if (!d->is_silent) printf("%s: %zu aborted transactions\n", path, a.count);
     aborted_close(&a);
 }
 

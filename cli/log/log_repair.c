@@ -39,7 +39,6 @@ struct repair {
     struct bases logs;
     struct bases stale;
     struct bases txn_indexes;
-    struct bases snapshots;
     struct repair_txns txns;
     bool is_compacting;
     char *invalid_name; /* A file with a segment's extension but an invalid name; NULL: none. */
@@ -136,7 +135,6 @@ static void visit_file(void *arg, const struct fs_entry *entry)
         r->invalid_name = copy_text(entry->name);
     if (files_parse_as(entry->name, ".log", &base)) bases_add(&r->logs, base);
     if (files_parse_as(entry->name, ABORTED_EXTENSION, &base)) bases_add(&r->txn_indexes, base);
-    if (files_parse_as(entry->name, ".snapshot", &base)) bases_add(&r->snapshots, base);
     if (files_parse_as(entry->name, ".log.swap", &base)) r->is_compacting = true;
 }
 
@@ -518,28 +516,40 @@ static int repair_segment(struct repair *r, uint32_t i, struct salvage *s)
     return rc == 0 ? EXIT_OK : fail("%s: %s", path.text, err_text(rc));
 }
 
-/* Removes the files that the broker can rebuild from the log, if they are invalid. */
-static int remove_invalid(const struct repair *r, const struct bases *bases, const char *extension)
+static void add_rebuildable(void *arg, const struct fs_entry *entry)
 {
-    for (uint32_t i = 0; i < bases->count; i++) {
-        struct path path = files_segment(r->dir, bases->items[i], extension);
-        struct log_dump dump = {.is_silent = true};
-        if (access(path.text, F_OK) != 0) continue;
-        if (!log_dump_path(&dump, path.text) || dump.error_count == 0) continue;
-
-        int rc = files_remove_digest(r->fs, r->dir);
-        if (rc == 0) rc = remove_index(r, bases->items[i], extension);
-        if (rc != 0) return fail("%s: %s", path.text, err_text(rc));
-        printf("%s was invalid and is removed; the broker rebuilds it\n", path.text);
+    static const char *const extensions[] = {".index", ".timeindex", ABORTED_EXTENSION,
+                                             ".snapshot"};
+    int64_t base = 0;
+    for (size_t i = 0; !entry->is_dir && i < sizeof extensions / sizeof extensions[0]; i++) {
+        if (files_parse_as(entry->name, extensions[i], &base)) strings_add(arg, entry->name);
     }
+}
+
+static int remove_if_invalid(const struct repair *r, const char *name)
+{
+    struct path path = files_named(r->dir, name);
+    struct log_dump dump = {.is_silent = true};
+    if (!log_dump_path(&dump, path.text) || dump.error_count == 0) return EXIT_OK;
+
+    int rc = files_remove_digest(r->fs, r->dir);
+    if (rc == 0) rc = r->fs->ops->unlink(r->fs, path.text);
+    if (rc != 0) return fail("%s: %s", path.text, err_text(rc));
+    printf("%s was invalid and is removed; the broker rebuilds it\n", path.text);
     return EXIT_OK;
 }
 
+/* Removes the files that the broker can rebuild from the log, if they are invalid. This comes last,
+ * because the segments are repaired with the help of the transaction indexes. */
 static int repair_other_files(const struct repair *r)
 {
-    int status = remove_invalid(r, &r->logs, ".index");
-    if (status == EXIT_OK) status = remove_invalid(r, &r->logs, ".timeindex");
-    return status == EXIT_OK ? remove_invalid(r, &r->snapshots, ".snapshot") : status;
+    struct strings names = {0};
+    int rc = r->fs->ops->list(r->fs, r->dir, add_rebuildable, &names);
+    int status = rc == 0 ? EXIT_OK : fail("%s cannot be listed: %s", r->dir, err_text(rc));
+    for (size_t i = 0; status == EXIT_OK && i < names.count; i++)
+        status = remove_if_invalid(r, names.items[i]);
+    strings_close(&names);
+    return status;
 }
 
 static int print_result(const struct repair *r)
@@ -584,7 +594,6 @@ int log_repair(const char *directory, bool yes)
     epochs_close(&r.epochs);
     bases_close(&r.logs);
     bases_close(&r.stale);
-    bases_close(&r.snapshots);
     bases_close(&r.txn_indexes);
     repair_txns_close(&r.txns);
     free(r.invalid_name);
