@@ -88,10 +88,11 @@ static void maybe_request_checkpoint(struct partition *p)
 }
 
 /* Returns whether a mirror may wait for this event: a follower's first fetch in the epoch, or any
- * fetch during a rewind. The step records the fetch, so this precedes it. */
+ * fetch during a rewind or at a gap. The step records the fetch, so this precedes it. */
 static bool is_awaited_fetch(const struct partition *p, const struct replica_event *event)
 {
     if (event->kind != REPLICA_FETCHED || !partition_is_mirrored(p)) return false;
+    if (p->mirror.skip_offset > event->assigned) return true;
 
     const struct replica_peer *peer = replica_peer_find(&p->replica, event->fetched.id);
     return partition_is_rewinding(p) || (peer != NULL && !peer->has_fetched);

@@ -68,12 +68,21 @@ static bool may_have_tail_in_isr(const struct replica *r)
     return false;
 }
 
+/* See restart_higher(). */
+static bool awaits_followers_at_gap(const struct partition *p)
+{
+    int64_t end = journal_assigned(p->journal);
+    return p->mirror.skip_offset > end && partition_log_start(p) == end &&
+           !mirrored_has_common_start(p);
+}
+
 bool mirrored_can_append(const struct partition *p)
 {
     const struct replica *r = &p->replica;
     if (!is_writable(p) || !replica_has_min_isr(r) || r->handover != HANDOVER_NONE) return false;
     /* The source may have compacted a value of that tail, and its tombstone (DESIGN 17.9). */
     if (may_have_tail_in_isr(r)) return false;
+    if (awaits_followers_at_gap(p)) return false;
 
     int64_t end = journal_assigned(p->journal);
     if (r->high_watermark == end) return true;
@@ -175,14 +184,21 @@ static bool maybe_stop_at_gap(const struct partition *p, struct mirrored_outcome
     return true;
 }
 
+/* Any follower in the ISR may lead next, and a log that has passed the gap then starts again at its
+ * start. So that start must first reach the end of the committed records. */
 static void restart_higher(struct partition *p, int64_t offset)
 {
-    CHECK(offset > journal_assigned(p->journal));
+    int64_t end = journal_assigned(p->journal), committed = p->replica.high_watermark;
+    CHECK(offset > end);
 
     if (partition_is_tiered(p) && p->tier.committed->start < offset) {
         /* The log is reset when that is committed. */
         tier_commit_source_start(p, offset, -1, source_start_keep_from(p));
         return;
+    }
+    if (!partition_is_tiered(p)) {
+        if (partition_log_start(p) < committed) retention_delete_below(p, committed);
+        if (partition_log_start(p) < end || !mirrored_has_common_start(p)) return;
     }
     struct proof proof = mirrored_keeps_start(p) ? NO_PROOF : proof_of_all(PROOF_REQUESTED);
     executor_apply(p, verdict_start_again(REASON_BEHIND_SOURCE, offset, proof));
@@ -498,8 +514,9 @@ bool mirrored_has_common_start(const struct partition *p)
 
     for (uint32_t i = 0; i < r->peer_count; i++) {
         const struct replica_peer *peer = &r->peers[i];
-        if (id_set_has(&r->isr, peer->id) && (!peer->has_fetched || peer->start < start))
-            return false;
+        bool may_lead = id_set_has(&r->isr, peer->id) ||
+                        (r->is_proposing && id_set_has(&r->proposed, peer->id));
+        if (may_lead && (!peer->has_fetched || peer->start < start)) return false;
     }
     return true;
 }

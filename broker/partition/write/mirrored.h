@@ -13,7 +13,7 @@
 
 /* Returns whether this replica leads and takes batches now. It waits during a handover, on a full
  * disk, until each follower in the ISR has fetched in its epoch, and while its followers or its
- * writes are too far behind. */
+ * writes are too far behind. At a gap, it waits until they have deleted their records. */
 bool mirrored_can_append(const struct partition *p);
 
 struct mirrored_position {
@@ -97,8 +97,9 @@ bool mirrored_lacks_bucket(const struct partition *p);
 int64_t mirrored_lasting_start(const struct partition *p);
 
 /* Records below the leader's log start offset are not compared with the source's. Returns whether
- * no replica that may become the leader has any. The proposal of a rewind offset waits for that.
- * No follower with such records joins the ISR during a rewind (read/fetch.c). */
+ * no replica that may become the leader has any. The proposal of a rewind offset waits for that,
+ * and so does a skip of a gap. No follower with such records joins the ISR during a rewind
+ * (read/fetch.c). */
 bool mirrored_has_common_start(const struct partition *p);
 
 /* Precedes the proposal of a rewind offset, which waits while partition_has_tail_in_bucket(). */

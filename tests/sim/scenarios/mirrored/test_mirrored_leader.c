@@ -326,7 +326,6 @@ Test(mirrored, old_timestamps_and_gaps_roll_few_segments)
     settle();
     SOURCE_COPY(p, .offset = 200, .timestamp_ms = 200 * DAY_MS);
     cr_expect_eq(journal_active_base(p->journal), 200);
-
     SOURCE_COPY(p, .offset = 1LL << 40);
     settle();
     cr_expect_eq(journal_start(p->journal), 0, "retention does not apply");
@@ -361,6 +360,7 @@ static void expect_split_batch(void)
 Test(mirrored, the_log_starts_within_a_batch_as_that_of_the_source)
 {
     SOURCE_COPY(p, .count = 5);
+    settle();
     mirrored_skip_to(p, 105);
     cr_expect_eq(mirrored_position(p).offset, 105);
     expect_split_batch();

@@ -76,7 +76,7 @@ Test(mirrored_replicas, followers_skip_what_the_source_has_deleted)
     struct writer out = writer_with(1000);
     source_batch_write((struct source_batch){.offset = 100, .count = 10, .epoch = 3}, &out);
     struct mirrored_records response = {.high_watermark = 110, .log_start = 105};
-    for (int i = 0; i < 2; i++) {
+    for (int i = 0; i < 3; i++) {
         (void)source_respond(leader(), writer_slice(&out), response);
         cluster_rig_produce(&rig, 0);
         (void)cluster_rig_await(&rig);
@@ -84,6 +84,44 @@ Test(mirrored_replicas, followers_skip_what_the_source_has_deleted)
     }
     writer_close(&out);
     expect_logs(105, 110, 3);
+}
+
+static void respond_after_gap(uint64_t settle_ms)
+{
+    mirrored_skip_to(leader(), 100);
+    struct writer out = writer_with(1000);
+    source_batch_write((struct source_batch){.offset = 100, .count = 10, .epoch = 4}, &out);
+    struct mirrored_records response = {.high_watermark = 110, .log_start = 100};
+    (void)source_respond(leader(), writer_slice(&out), response);
+    writer_close(&out);
+    cluster_rig_produce(&rig, 0);
+    (void)cluster_rig_await(&rig);
+    cluster_rig_run_ms(&rig, settle_ms);
+}
+
+/* Broker 1 hears nothing of the gap, and is the next leader. */
+Test(mirrored_replicas, a_failover_at_a_gap_leaves_no_follower_below_the_committed_end)
+{
+    copy(0, 10, 3);
+    settle_for(SETTLE_MS);
+    sim_block(node(0), node(1), true);
+    for (int i = 0; i < 3; i++) respond_after_gap(50);
+    cr_expect(!mirrored_can_append(leader()));
+
+    const struct partition *follower = replica(2);
+    sim_node_kill(node(0));
+    sim_reset_connections(node(0), node(1));
+    sim_heal_all(rig.cluster.sim);
+    for (int i = 0; i < 50000; i++) {
+        cluster_rig_run_us(&rig, 20);
+        cr_assert_geq(journal_assigned(follower->journal), 10);
+    }
+    cr_assert(partition_leads(replica(1)));
+
+    rig.leader = 1;
+    for (int i = 0; i < 3; i++) respond_after_gap(SETTLE_MS);
+    restart(0);
+    expect_logs(100, 110, 4);
 }
 
 Test(mirrored_replicas, the_copy_waits_for_slow_followers)
