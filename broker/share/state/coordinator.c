@@ -63,7 +63,7 @@ static void sweep(struct state_coordinator *c)
         bool has_topic = meta_topic_by_id(image, e->key.topic_id) != NULL ||
                          meta_deleted_find(image, e->key.topic_id) != NULL;
         if (!has_topic && !e->is_deleted) state_entry_delete(e);
-        if (!e->is_stored && (e->write_count == 0 || !has_topic)) (void)state_entry_store(e);
+        if (!e->is_stored && (e->newest == NULL || !has_topic)) (void)state_entry_store(e);
     }
 }
 
@@ -89,7 +89,7 @@ static void on_write(struct coordinator *base, struct coordinator_write *write,
     struct state_write *w = (struct state_write *)(void *)write;
     if (result == WRITE_FAILED) coordinator_log_failure(base, "group", w->entry->key.group, error);
     state_request_on_write(ss, w, result, error);
-    if (result == WRITE_FAILED && w->entry->is_deleted && ss->sweep_due_ms == ENV_NEVER)
+    if (result == WRITE_FAILED && ss->sweep_due_ms == ENV_NEVER)
         ss->sweep_due_ms = env_now_ms(ss->base.env) + SWEEP_RETRY_MS;
     if (result != WRITE_LATE) state_write_end(w, result);
 }

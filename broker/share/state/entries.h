@@ -2,7 +2,8 @@
  * used on the shard's thread.
  *
  * A change takes effect in memory at once and is never undone. A failed write leaves the entry
- * unstored, and the next write repairs that, because each record is complete. Invariants:
+ * unstored. The next write repairs that, because each record is complete. The coordinator repeats
+ * the write itself, because its sender may be gone. Invariants:
  *   (1) A response reports a state only after that state is committed.
  *   (2) An entry exists as long as a write refers to it.
  */
@@ -38,7 +39,7 @@ struct share_states {
     const struct meta_image *image;
     struct calls *calls;
     struct writer key;     /* For a lookup. */
-    uint64_t sweep_due_ms; /* When the states of deleted topics are removed. */
+    uint64_t sweep_due_ms; /* For failed writes, and for the states of deleted topics. */
     uint64_t bytes;
 };
 

@@ -21,6 +21,7 @@
 #include "common/base/grow.h"
 #include "common/base/prng.h"
 #include "common/text/strbuf.h"
+#include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/meta/topic_names.h"
 #include "proto/msg/data/fetch.h"
@@ -38,6 +39,7 @@
 
 #define TEXT slice_of_text
 #define OFFSETS_ID 2
+#define STATES_ID 3
 #define GROUPS 3
 #define MEMBERS 3
 #define STEPS 150
@@ -116,7 +118,7 @@ static void open_broker(uint64_t seed)
     set_feature(META_FEATURE_SHARE, 1);
     set_feature(META_FEATURE_STREAMS, META_STREAMS_LEVEL);
     create_topic(OFFSETS_TOPIC, OFFSETS_ID);
-    create_topic(SHARE_STATE_TOPIC, 3);
+    create_topic(SHARE_STATE_TOPIC, STATES_ID);
     create_topic("u", 4);
     rig_run_ms(&rig, 200);
 }
@@ -616,4 +618,38 @@ Test(group_logs, an_imported_share_group_keeps_its_state_or_gets_a_new_one)
     prng = prng_from_seed(1);
     cr_assert_eq(resume_imported_group(true), 2);
     cr_assert_eq(resume_imported_group(false), 0);
+}
+
+static int64_t stored_start_offset(void)
+{
+    struct meta_record r = partition_record(STATES_ID, ++leader_epoch);
+    rig_apply(&rig, &r, 1);
+    rig_run_ms(&rig, 200);
+    struct share_read_partition partition = {0};
+    struct share_read_topic topic = {rig.topic_id, {&partition, 1}};
+    struct share_summary_request q = {.group_id = TEXT(NAMES[0]), .topics = {&topic, 1}};
+    const struct share_summary_response *a = ask(KAFKA_API_SHARE_SUMMARY, 0, &q);
+    const struct share_summary_result *result = a->results.items->partitions.items;
+    cr_assert_eq(result->error_code, KAFKA_NONE);
+    return result->start_offset;
+}
+
+static int64_t stored_after_a_failed_write(bool recovers)
+{
+    open_broker(1);
+    rig_configure(&rig, CONFIG_RESOURCE_TOPIC, SHARE_STATE_TOPIC, "max.message.bytes", "1");
+    set_start_offset(2);
+    rig_run_ms(&rig, 3000);
+    if (recovers)
+        rig_configure(&rig, CONFIG_RESOURCE_TOPIC, SHARE_STATE_TOPIC, "max.message.bytes", NULL);
+    rig_run_ms(&rig, 3000);
+    int64_t offset = stored_start_offset();
+    close_broker();
+    return offset;
+}
+
+Test(group_logs, a_share_state_whose_write_has_failed_is_stored_without_another_request)
+{
+    cr_assert_eq(stored_after_a_failed_write(false), -1);
+    cr_assert_eq(stored_after_a_failed_write(true), 2);
 }
