@@ -72,8 +72,9 @@ static bool may_have_tail_in_isr(const struct replica *r)
 static bool awaits_followers_at_gap(const struct partition *p)
 {
     int64_t end = journal_assigned(p->journal);
-    return p->mirror.skip_offset > end && partition_log_start(p) == end &&
-           !mirrored_has_common_start(p);
+    if (p->mirror.skip_offset <= end) return false;
+    if (partition_log_start(p) < end) return p->replica.high_watermark < end;
+    return !mirrored_has_common_start(p);
 }
 
 bool mirrored_can_append(const struct partition *p)

@@ -13,7 +13,8 @@
 
 /* Returns whether this replica leads and takes batches now. It waits during a handover, on a full
  * disk, until each follower in the ISR has fetched in its epoch, and while its followers or its
- * writes are too far behind. At a gap, it waits until they have deleted their records. */
+ * writes are too far behind. At a gap, it waits until its log is committed, and then until the
+ * followers have deleted their records. */
 bool mirrored_can_append(const struct partition *p);
 
 struct mirrored_position {

@@ -124,6 +124,24 @@ Test(mirrored_replicas, a_failover_at_a_gap_leaves_no_follower_below_the_committ
     expect_logs(100, 110, 4);
 }
 
+/* The leader would discard each response, and fetch it again at once. */
+Test(mirrored_replicas, a_leader_at_a_gap_fetches_nothing_until_its_log_is_committed)
+{
+    sim_node_pause(node(1));
+    copy(0, 10, 3);
+    respond_after_gap(50);
+    cr_expect(!mirrored_can_append(leader()));
+
+    sim_node_resume(node(1));
+    for (int i = 0; i < 2; i++) {
+        cluster_rig_run_ms(&rig, SETTLE_MS);
+        cr_assert(mirrored_can_append(leader()));
+        respond_after_gap(SETTLE_MS);
+    }
+    respond_after_gap(SETTLE_MS);
+    expect_logs(100, 110, 4);
+}
+
 Test(mirrored_replicas, the_copy_waits_for_slow_followers)
 {
     sim_node_pause(node(1));
