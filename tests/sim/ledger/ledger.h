@@ -74,7 +74,8 @@ void ledger_leave(struct cluster *c);
 void ledger_after_turn(struct cluster *c, struct sim_node *node, uint32_t actor);
 struct ledger_counts ledger_counts(const struct cluster *c);
 
-/* Returns the log, and adds it if it is new. It lives as long as the ledger. */
+/* Returns the log, and adds it if it is new. It lives as long as the ledger, which must follow the
+ * topic. */
 struct ledger_log *ledger_log(struct cluster *c, struct uuid topic_id, const char *topic,
                               int32_t number);
 

@@ -81,7 +81,7 @@ static void inherit_logs(struct run *original, struct cluster *to)
 {
     const struct meta_topic *t = original->oracles.committed_image.topics_by_name;
     for (; t != NULL; t = t->by_name.next) {
-        for (uint32_t i = 0; i < t->partition_count; i++)
+        for (uint32_t i = 0; i < t->partition_count && ledger_follows(t->name); i++)
             ledger_inherit_files(to, ledger_log(&original->cluster, t->id, t->name, (int32_t)i));
     }
 }
