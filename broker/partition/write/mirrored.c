@@ -510,7 +510,7 @@ bool mirrored_has_common_start(const struct partition *p)
 {
     const struct replica *r = &p->replica;
     int64_t start = partition_log_start(p);
-    if (start == 0 || partition_is_tiered(p)) return true; /* That one is in the metadata. */
+    if (partition_is_tiered(p)) return true; /* That one is in the metadata. */
     if (!replica_has_min_isr(r) || mirrored_lasting_start(p) < start) return false;
 
     for (uint32_t i = 0; i < r->peer_count; i++) {

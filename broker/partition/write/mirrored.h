@@ -100,7 +100,8 @@ int64_t mirrored_lasting_start(const struct partition *p);
 /* Records below the leader's log start offset are not compared with the source's. Returns whether
  * no replica that may become the leader has any. The proposal of a rewind offset waits for that,
  * and so does a skip of a gap. No follower with such records joins the ISR during a rewind
- * (read/fetch.c). */
+ * (read/fetch.c). Each such replica must have fetched, so it has no tail of an earlier leader
+ * either. A compacted log that ends above the cut could be removed whole. */
 bool mirrored_has_common_start(const struct partition *p);
 
 /* Precedes the proposal of a rewind offset, which waits while partition_has_tail_in_bucket(). */

@@ -294,6 +294,42 @@ Test(mirrored_replicas, so_does_one_after_a_cut_that_removes_nothing_from_the_fo
     expect_only_tail_removed(20);
 }
 
+/* Broker 2 has not reached the new leader when the rewind begins. The cut removes nothing from that
+ * leader, and is committed as soon as it would propose it. */
+Test(mirrored_replicas, a_cut_waits_until_the_isr_has_removed_the_tail_of_an_earlier_leader)
+{
+    set_policy("compact");
+    copy(0, 10, 3);
+    copy(12, 14, 3);
+    settle_for(SETTLE_MS);
+    sim_block(node(0), node(1), true);
+    copy(14, 20, 3);
+    settle_for(50);
+    sim_block(node(2), node(1), true);
+    sim_node_kill(node(0));
+    sim_reset_connections(node(0), node(1));
+    for (uint32_t ms = 0; !partition_leads(replica(1)); ms++) {
+        cr_assert_lt(ms, 20000);
+        cluster_rig_run_ms(&rig, 1);
+    }
+    rig.leader = 1;
+    alter(MIRROR_REWIND, 0);
+    const struct partition *follower = replica(2);
+    cr_assert_eq(journal_written(follower->journal), 20);
+    for (uint32_t ms = 0; !mirrored_has_common_start(leader()); ms++) {
+        cr_assert_lt(ms, 5000);
+        sim_heal_all(rig.cluster.sim);
+        cluster_rig_run_ms(&rig, 1);
+    }
+    alter(MIRROR_REWIND_TO, 14);
+    cr_assert(id_set_has(&leader()->replica.isr, follower->replica.options.self));
+
+    sim_heal_all(rig.cluster.sim);
+    await_rewind();
+    cr_expect_eq(journal_written(follower->journal), 14);
+    cr_expect_not(has_kept_file(2, "00000000000000000000.log"), "it has removed its whole log");
+}
+
 /* The leader records the fork before it takes the fork's epoch. */
 Test(mirrored_replicas, a_leader_copies_nothing_until_it_has_the_epoch_that_ends_a_rewind)
 {
