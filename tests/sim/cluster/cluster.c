@@ -300,6 +300,15 @@ const struct controller *cluster_active(const struct cluster *c)
     return active;
 }
 
+const struct meta_image *cluster_committed(const struct cluster *c)
+{
+    const struct controller *active = cluster_active(c);
+    if (active == NULL) return NULL;
+
+    const struct meta_image *image = controller_image(active);
+    return image->term == controller_term(active) ? image : NULL;
+}
+
 bool cluster_compacts(const struct cluster *c, const char *topic)
 {
     return topic[0] == 't' && c->options.topic_compacts[topic[1] - '0'];

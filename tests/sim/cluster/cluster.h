@@ -475,5 +475,7 @@ void cluster_repair(void *node, const char *path, uint64_t at, uint8_t *bytes, s
 
 /* The running leader with the highest term, or NULL. */
 const struct controller *cluster_active(const struct cluster *c);
+/* Its committed metadata; NULL if there is none, or while it still replays its log. */
+const struct meta_image *cluster_committed(const struct cluster *c);
 
 #endif

@@ -346,13 +346,12 @@ void ledger_after_turn(struct cluster *c, struct sim_node *node, uint32_t actor)
         return;
     }
 
-    if (n->controller != NULL && n->controller == cluster_active(c))
-        alarms_follow_metadata(ledger_cluster(c), controller_tentative(n->controller));
-    if (n->controller != NULL && n->controller == cluster_active(c))
-        buckets_follow_metadata(ledger_cluster(c), controller_image(n->controller));
+    bool is_active = n->controller != NULL && n->controller == cluster_active(c);
+    const struct meta_image *committed = is_active ? cluster_committed(c) : NULL;
+    if (is_active) alarms_follow_metadata(ledger_cluster(c), controller_tentative(n->controller));
+    if (committed != NULL) buckets_follow_metadata(ledger_cluster(c), committed);
     if (!n->is_broker) follow_deletions(ledger_cluster(c), n->controller);
-    if (c->is_past_guarantees && n->controller != NULL && n->controller == cluster_active(c))
-        restores_follow_recoveries(c, controller_image(n->controller));
+    if (c->is_past_guarantees && committed != NULL) restores_follow_recoveries(c, committed);
     if (n->is_broker && actor > 0) commits_after_turn(ledger_cluster(c), n, actor - 1);
     if (n->is_broker && actor > 0) alarms_after_turn(n, actor - 1);
     if (n->is_broker && actor > 0) failovers_after_turn(ledger_cluster(c), n, actor - 1);

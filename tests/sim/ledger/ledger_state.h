@@ -323,7 +323,7 @@ void buckets_note_given_up(const struct ledger_log *copy);
  * of `other`, a second copy of the log's cluster; LEDGER_NO_END: none. */
 int64_t buckets_outranked_from(const struct ledger_log *log, const struct cluster *other,
                                uint64_t began_us);
-/* With the committed image of the active controller. */
+/* With cluster_committed(). */
 void buckets_follow_metadata(struct ledger_cluster *c, const struct meta_image *image);
 
 /* entries.c */

@@ -406,8 +406,8 @@ static void check_shard(struct oracles *o, struct cluster_node *n, uint32_t inde
 static void follow_active(struct oracles *o, const struct cluster_node *n)
 {
     if (n->controller == NULL || n->controller != cluster_active(o->cluster)) return;
-    const struct meta_image *image = controller_image(n->controller);
-    if (image->term != controller_term(n->controller)) return; /* It still replays its log. */
+    const struct meta_image *image = cluster_committed(o->cluster);
+    if (image == NULL) return;
     if (image->index == o->committed_image.index && image->term == o->committed_image.term) return;
 
     oracles_follow_controller(o, n->controller);

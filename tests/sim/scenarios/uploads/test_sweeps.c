@@ -96,6 +96,25 @@ Test(sweeps, an_idle_partition_commits_nothing)
     cr_expect_eq(object_id_compare(tier()->mark.manifest, tier()->manifest), 0);
 }
 
+static bool has_committed(void *cluster)
+{
+    return cluster_committed(cluster) != NULL;
+}
+
+/* [erased] would take each replayed manifest for a new one, and start the delay then. */
+Test(sweeps, the_oracles_see_no_earlier_manifest_while_a_controller_replays_its_log)
+{
+    open_uploaded(LONG_DELAY);
+    struct cluster *c = &r->cluster;
+    uint64_t index = cluster_committed(c)->index;
+    for (uint32_t i = 0; i < c->options.controller_count; i++)
+        sim_node_kill(c->controllers[i].node);
+    cluster_rig_run_ms(r, 100);
+    for (uint32_t i = 0; i < c->options.controller_count; i++) cluster_start(&c->controllers[i]);
+    cr_assert(sim_run_while_not(c->sim, has_committed, c, LIMIT_MS * 1000ull));
+    cr_expect_geq(cluster_committed(c)->index, index);
+}
+
 Test(sweeps, a_jump_of_the_clock_does_not_shorten_the_delay)
 {
     open_uploaded(LONG_DELAY);
