@@ -53,7 +53,7 @@
     X(stays_closed, DENSE, \
       3, "a start does not revoke the statement that its logs are closed cleanly") \
     X(unreported_directory, DRAWN, \
-      29, "a replica whose directory was deleted counts as complete") \
+      41, "a replica whose directory was deleted counts as complete") \
     X(move_waits_for_space, DRAWN_BALANCER, \
       7, "a move to a full disk never ends") \
     X(tombstones_early, ABSENCES, \
@@ -169,7 +169,7 @@
     X(sweep_ignores_mark, TIERED_COMPACTION, \
       1, "a sweep erases objects before the end of the delay") \
     X(deletion_erases_at_once, HASTY_COPY, \
-      4, "the objects of a deleted topic are erased before the end of the delay") \
+      17, "the objects of a deleted topic are erased before the end of the delay") \
     X(mirror_keeps_link, MIRROR, \
       1, "a promoted log still counts as a copy of its source") \
     X(mirror_obeys_start, MIRROR_MISTAKES, \
