@@ -141,7 +141,7 @@ void partition_assign(struct partition *p)
 
     const struct meta_partition *state = image_state(p);
     if (state == NULL) return; /* Its deletion is under way. */
-    if (!epoch_check_allows_role(p, state)) return;
+    if (p->host->epoch_check.has_failed) return;
     bool had_loss = loss_is_detected(&p->loss);
     if (!holes_allow_role(p) || !loss_allows_role(p)) return;
     /* The loss is handled. Only now may the checkpoint show the shorter log. */
@@ -397,7 +397,9 @@ static void on_opened(struct partition *p)
                  p->checkpoint.stored.watermark);
     replica_init_durable(&p->replica, journal_durable(p->journal));
     recorder_on_new_core(p);
-    if (maybe_close(p) || (!loss_is_detected(&p->loss) && reconcile_checkpoint(p))) return;
+    if (maybe_close(p)) return;
+    epoch_check_on_opened(p, image_state(p));
+    if (!loss_is_detected(&p->loss) && reconcile_checkpoint(p)) return;
     partition_assign(p);
     partition_mark_changed(p);
 }

@@ -9,23 +9,21 @@ void epoch_check_begin(struct partition_host *host, bool is_proven)
     host->epoch_check.tolerated_count = is_proven ? 1 : 0;
 }
 
-bool epoch_check_allows_role(struct partition *p, const struct meta_partition *state)
+void epoch_check_on_opened(struct partition *p, const struct meta_partition *state)
 {
     struct partition_host *host = p->host;
-    if (host->epoch_check.has_failed) return false;
-    if (!host->epoch_check.is_on || p->replica.partition_epoch >= 0) return true;
+    if (!host->epoch_check.is_on || host->epoch_check.has_failed || state == NULL) return;
 
     int32_t epoch = epochs_last(journal_epochs(p->journal));
-    if (epoch <= state->leader_epoch) return true;
+    if (epoch <= state->leader_epoch) return;
     /* Its epochs are the source's. */
-    if (meta_topic_is_mirrored(meta_topic_by_id(host->image, p->key.topic_id))) return true;
+    if (meta_topic_is_mirrored(meta_topic_by_id(host->image, p->key.topic_id))) return;
 
     log_error(host->env, "%s-%d: the log has leader epoch %d, but the controllers know only %d",
               p->topic, p->key.partition, epoch, state->leader_epoch);
     if (host->epoch_check.tolerated_count > 0) {
         host->epoch_check.tolerated_count--;
-        return true;
+    } else {
+        host->epoch_check.has_failed = true;
     }
-    host->epoch_check.has_failed = true;
-    return false;
 }

@@ -12,6 +12,8 @@
 /* `is_proven`: the metadata contain the broker's copy. */
 void epoch_check_begin(struct partition_host *host, bool is_proven);
 
-bool epoch_check_allows_role(struct partition *p, const struct meta_partition *state);
+/* Call it in the turn in which the log opens, because the check ends with the last opening. A role
+ * can come later. `state` is NULL if the partition is deleted. */
+void epoch_check_on_opened(struct partition *p, const struct meta_partition *state);
 
 #endif

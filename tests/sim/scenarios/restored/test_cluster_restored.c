@@ -420,9 +420,37 @@ Test(cluster_restored, a_backup_from_after_a_recovery_is_recognized_too)
     cluster_rig_close(&r);
 }
 
+static void write_to_leader(struct cluster_rig *r)
+{
+    const struct meta_image *image = controller_image(controller(r)->controller);
+    r->leader = (uint32_t)meta_partition_find(image, r->topic_id, 0)->leader - 1;
+    r->client.conns[r->leader].retry_ms = 0;
+    cluster_rig_write(r, 0);
+}
+
+/* A power failure takes a new record, which the checkpoints already count as committed. */
+static void lose_last_record(struct cluster_rig *r)
+{
+    static const char path[] = REPLICA_PATH "/00000000000000000000.log";
+    uint8_t *bytes = NULL;
+    size_t size = 0;
+    struct fs *fs = sim_node_fs(r->cluster.brokers[0].node);
+    cr_assert_eq(fs_read_file(fs, path, 1 << 24, &bytes, &size), 0);
+    run_brokers(r);
+    write_to_leader(r);
+    cluster_rig_run_ms(r, 6000);
+    for (uint32_t i = 0; i < BROKERS; i++) {
+        struct cluster_node *n = &r->cluster.brokers[i];
+        cr_assert_eq(cluster_replica(n, r->topic_id, 0)->checkpoint.stored.watermark, 2);
+        sim_node_power_fail(n->node);
+        cr_assert_eq(fs_replace_file(sim_node_fs(n->node), path, bytes, size), 0);
+    }
+    free(bytes);
+}
+
 /* The directories have no copy, as those of an earlier release. Their record has a later epoch than
  * the backup, and than a start adds to it. */
-static void lose_epochs(struct cluster_rig *r)
+static void lose_epochs(struct cluster_rig *r, bool loses_power)
 {
     struct backup b;
     open_rig(r);
@@ -432,10 +460,9 @@ static void lose_epochs(struct cluster_rig *r)
         stop_brokers(r);
         run_brokers(r);
     }
-    const struct meta_image *image = controller_image(controller(r)->controller);
-    r->leader = (uint32_t)meta_partition_find(image, r->topic_id, 0)->leader - 1;
-    cluster_rig_write(r, 0);
+    write_to_leader(r);
     stop_brokers(r);
+    if (loses_power) lose_last_record(r);
     for (uint32_t i = 0; i < BROKERS; i++) {
         struct fs *fs = sim_node_fs(r->cluster.brokers[i].node);
         cr_assert_eq(fs->ops->unlink(fs, COPY_PATH), 0);
@@ -447,11 +474,23 @@ static void lose_epochs(struct cluster_rig *r)
 Test(cluster_restored, later_epochs_in_the_logs_are_recognized_without_a_copy)
 {
     struct cluster_rig r;
-    lose_epochs(&r);
+    lose_epochs(&r, false);
     cr_expect_eq(count_mismatches(&r, META_MISMATCH_EPOCHS), BROKERS);
     const struct meta_image *image = controller_image(controller(&r)->controller);
     cr_expect_eq(meta_partition_find(image, r.topic_id, 0)->leader, META_NOBODY);
     cr_expect_not(exists(&r, COPY_PATH));
+
+    recover(&r);
+    run_brokers(&r);
+    expect_served(&r, 1);
+    cluster_rig_close(&r);
+}
+
+Test(cluster_restored, later_epochs_are_recognized_in_a_log_that_waits_for_a_checkpoint)
+{
+    struct cluster_rig r;
+    lose_epochs(&r, true);
+    cr_expect_eq(count_mismatches(&r, META_MISMATCH_EPOCHS), BROKERS);
 
     recover(&r);
     run_brokers(&r);
@@ -468,10 +507,7 @@ static void write_in_high_epoch(struct cluster_rig *r)
     meta_partition_find(&c->committed, r->topic_id, 0)->leader_epoch += 4 * MIRROR_EPOCH_GAP;
     meta_partition_find(&c->tentative, r->topic_id, 0)->leader_epoch += 4 * MIRROR_EPOCH_GAP;
     run_brokers(r);
-    const struct meta_image *image = controller_image(controller(r)->controller);
-    r->leader = (uint32_t)meta_partition_find(image, r->topic_id, 0)->leader - 1;
-    r->client.conns[r->leader].retry_ms = 0;
-    cluster_rig_write(r, 0);
+    write_to_leader(r);
     stop_brokers(r);
 }
 
@@ -520,7 +556,7 @@ Test(cluster_restored, ignoring_later_epochs_is_noticed)
 {
     struct cluster_rig r;
     canary_active = CANARY_later_epochs_ignored;
-    lose_epochs(&r);
+    lose_epochs(&r, false);
     cr_expect_eq(count_mismatches(&r, META_MISMATCH_EPOCHS), 0);
     cluster_rig_close(&r);
 }
