@@ -1,8 +1,10 @@
 #include "tests/sim/run_conditions.h"
 
 #include <stdarg.h>
+#include <string.h>
 
 #include "broker/state/state.h"
+#include "proto/records/txn_records.h"
 #include "tests/sim/schemas/schema_run.h"
 #include "tests/sim/share/share_clients.h"
 #include "tests/sim/share/share_outcomes.h"
@@ -300,6 +302,23 @@ bool run_have_transactions_ended(struct run *r)
             return waits(r, "the offset of x%u is not stable", i);
     }
     return true;
+}
+
+static bool has_new_txn_coordinator(const struct run *r)
+{
+    for (uint32_t i = 0; i < r->history.part_count; i++) {
+        const struct part_info *p = &r->history.parts[i];
+        if (strcmp(r->history.topics[p->topic].name, TRANSACTIONS_TOPIC) != 0) continue;
+        if (p->leadership_count > 0 &&
+            p->leaderships[p->leadership_count - 1].since_us > r->timeouts_us)
+            return true;
+    }
+    return false;
+}
+
+bool run_have_transactions_ended_or_moved(struct run *r)
+{
+    return run_have_transactions_ended(r) || has_new_txn_coordinator(r);
 }
 
 bool run_is_restored(struct run *r)

@@ -14,7 +14,7 @@ bool run_until(struct run *r, bool (*condition)(struct run *), uint64_t max_ms, 
 bool run_has_brokers(struct run *r);  /* All but those that join later. */
 bool run_has_settings(struct run *r); /* Of the users and the share groups. */
 bool run_has_schema_topics(struct run *r);
-bool run_has_started(struct run *r);  /* It also has its topics, and has acknowledged a record. */
+bool run_has_started(struct run *r); /* It also has its topics, and has acknowledged a record. */
 
 /* ---- After the faults. ---- */
 
@@ -27,6 +27,7 @@ bool run_has_failed_over(struct run *r);        /* From a full disk. */
 bool run_has_read_local_records(struct run *r); /* Those that need no store. */
 bool run_have_txn_producers_stopped(struct run *r);
 bool run_have_transactions_ended(struct run *r);
+bool run_have_transactions_ended_or_moved(struct run *r); /* To a new coordinator. */
 bool run_is_drained(struct run *r); /* The writers are done, and the readers have all records. */
 bool run_have_workers_left(struct run *r);
 bool run_is_restored(struct run *r);

@@ -25,7 +25,8 @@
     180000u /* A single slow producer may need over a minute for all partitions. \
              */
 #define FULL_BEGINS_MS 2000u
-#define ABORT_MAX_MS 5000u /* From a timeout until a client has seen the abort. */
+#define ABORT_MAX_MS 5000u       /* From a timeout until a client has seen the abort. */
+#define COORDINATOR_MOVES_MAX 8u /* That prolong the wait for the aborts. */
 
 /* ---- The start. ---- */
 
@@ -204,6 +205,13 @@ static bool abandon_transactions(struct run *r)
         return false;
     r->stopped_us = sim_now_us(r->cluster.sim);
     uint64_t max_ms = r->cluster.options.broker.transactions.timeout_max_ms + ABORT_MAX_MS;
+    /* The balancer may move a coordinator. If the new one's clock is behind, a timeout restarts. */
+    for (uint32_t i = 0; i < COORDINATOR_MOVES_MAX; i++) {
+        r->timeouts_us = sim_now_us(r->cluster.sim);
+        if (!run_until(r, run_have_transactions_ended_or_moved, max_ms, "[timeout] aborting"))
+            return false;
+        if (run_have_transactions_ended(r)) return true;
+    }
     return run_until(r, run_have_transactions_ended, max_ms, "[timeout] aborting");
 }
 

@@ -57,7 +57,8 @@ struct run {
     struct full_disk full_disk;
     bool is_settled;
     uint64_t settled_us;
-    uint64_t stopped_us; /* When the transactional producers had stopped. */
+    uint64_t stopped_us;  /* When the transactional producers had stopped. */
+    uint64_t timeouts_us; /* From when the timeouts of their transactions count. */
     char waits_for[256];
 };
 
