@@ -11,7 +11,7 @@
 #define FETCH_BYTES (1 << 20)
 #define FETCH_WAIT_MS 500 /* For records from the bucket. */
 #define STUCK_MAX_MS 10000
-#define PASS_MAX_MS 120000u /* Reads from the bucket through a small cache are slow. */
+#define NO_PROGRESS_MAX_MS 120000u
 #define STEP_MS 20u
 #define HELP_MS 1000u
 
@@ -244,6 +244,40 @@ struct client *reader_open(struct cluster *cluster)
     return &r->c;
 }
 
+/* Of one pass, with its retries after errors. */
+struct progress {
+    const struct ledger_log *log;
+    uint32_t ended_count;
+    uint32_t began_ms;
+    int64_t furthest; /* Position. */
+    uint32_t reached_ms;
+};
+
+/* A pass may need a request to the bucket for each batch, so its whole time has no limit. */
+static void check_progress(const struct reader_client *r, const struct ledger_log *unread,
+                           struct progress *p, uint32_t ms)
+{
+    const struct ledger_log *log = r->pass.log != NULL ? r->pass.log : unread;
+    /* A log needs another pass if it is compacted, or after a statement during the pass. */
+    if (log != NULL && (log != p->log || r->ended_count != p->ended_count)) {
+        *p = (struct progress){
+            .log = log, .ended_count = r->ended_count, .began_ms = ms, .reached_ms = ms};
+    }
+    if (r->pass.log != NULL && r->pass.position > p->furthest) {
+        p->furthest = r->pass.position;
+        p->reached_ms = ms;
+    }
+
+    /* After an error, the pass starts again, and needs as long to get there. */
+    if (ms - p->reached_ms < NO_PROGRESS_MAX_MS + (p->reached_ms - p->began_ms)) return;
+    sim_violation(r->c.cluster->sim,
+                  "[liveness] a pass of %s-%d has not got beyond %lld for %u ms: it is at %lld; "
+                  "the reader's last error: %s",
+                  log == NULL ? "" : log->topic, log == NULL ? 0 : log->number,
+                  (long long)p->furthest, ms - p->reached_ms, (long long)r->pass.position,
+                  kafka_error_name(r->error));
+}
+
 bool reader_read_all_with(struct client *c, void (*help)(void *arg), void *arg)
 {
     struct reader_client *r = reader_client_of(c);
@@ -255,23 +289,11 @@ bool reader_read_all_with(struct client *c, void (*help)(void *arg), void *arg)
     r->reads_all = true;
     r->next_ms = 0;
     sim_node_wake(c->node);
-    const struct ledger_log *log, *last = NULL;
-    uint32_t began_ms = 0, ended_count = r->ended_count;
+    const struct ledger_log *log;
+    struct progress progress = {0};
     for (uint32_t ms = 0; (log = find_unread(cluster)) != NULL || cluster_active(cluster) == NULL;
          ms += STEP_MS) {
-        /* A log needs another pass if it is compacted, or after a statement during the pass. */
-        if (log != NULL && (log != last || r->ended_count != ended_count)) {
-            last = log;
-            ended_count = r->ended_count;
-            began_ms = ms;
-        }
-        if (ms - began_ms >= PASS_MAX_MS) {
-            sim_violation(cluster->sim,
-                          "[liveness] a pass of %s-%d took more than %u ms: it is at %lld; the "
-                          "reader's last error: %s",
-                          log == NULL ? "" : log->topic, log == NULL ? 0 : log->number,
-                          ms - began_ms, (long long)r->pass.position, kafka_error_name(r->error));
-        }
+        check_progress(r, log, &progress, ms);
         if (help != NULL && ms % HELP_MS == HELP_MS - STEP_MS) help(arg);
         if (!sim_run_for_ms(cluster->sim, STEP_MS)) return false;
     }
