@@ -233,24 +233,41 @@ static void rewind_consumers(struct run *r, bool is_partial)
     for (uint32_t i = 0; i < r->consumer_count; i++) consumer_rewind(r->consumers[i], is_partial);
 }
 
-static bool has_leader_without_markers(const struct run *r)
+/* The ops of a producer that is loading wait only for the local log. */
+static bool awaits_evicted_producer(const struct partition *p)
+{
+    const struct op *op;
+    TAILQ_FOREACH(op, &p->waiters.producer_lookups, wait)
+    {
+        struct record_batch_header h;
+        if (op->produce.marker == NULL && kafka_batch_peek(op->produce.records, &h) == BATCH_OK &&
+            spans_find(&p->producers.evicted, h.producer_id) != NULL &&
+            !producers_is_loading(&p->producers, h.producer_id))
+            return true;
+    }
+    return false;
+}
+
+static bool do_writes_need_store(const struct run *r)
 {
     for (uint32_t i = 0; i < r->history.part_count; i++) {
         const struct part_info *part = &r->history.parts[i];
         for (uint32_t k = 0; k < r->cluster.options.broker_count; k++) {
             const struct partition *p = cluster_replica(
                 &r->cluster.brokers[k], r->history.topics[part->topic].id, part->number);
-            if (p != NULL && partition_leads(p) && partition_awaits_markers(p)) return true;
+            if (p == NULL || !partition_leads(p)) continue;
+            if (r->txn_producer_count > 0 && partition_awaits_markers(p)) return true;
+            if (awaits_evicted_producer(p)) return true;
         }
     }
     return false;
 }
 
-/* After the loss of a log, only the bucket has the outcomes that transactions wait for. */
+/* After the loss of a log, only the bucket has the outcomes that transactions wait for. It may also
+ * have the only state of an evicted producer. */
 static bool has_converged_in_outage(struct run *r)
 {
-    if (r->txn_producer_count > 0 && r->cluster.s3.outage != OUTAGE_NONE &&
-        has_leader_without_markers(r))
+    if (r->cluster.s3.outage != OUTAGE_NONE && do_writes_need_store(r))
         store_faults_end(&r->store_faults, false);
     return run_has_converged(r);
 }
