@@ -443,10 +443,18 @@ static bool has_long_delay(const struct tier_history *t, uint32_t part)
     return p != NULL && tier_latest_ms(p->host) - tier_earliest_ms(p->host) > WALL_TOLERANCE_MS;
 }
 
+/* The sentinel of a bucket ID that has lost may stay: its broker can die, the deletion can fail, or
+ * the write can arrive after it. No sweep may look outside the cluster's directory. */
+static bool is_sentinel(const struct tier_history *t, const char *key)
+{
+    const char *name = strchr(key, '/');
+    return has_prefix(key, t->image->cluster_id) && name != NULL && strcmp(name, "/marker") == 0;
+}
+
 /* Returns whether it is in no manifest and no entry, and its delay is short enough to end. */
 static bool is_orphan(const struct tier_history *t, const char *cluster_dir, const char *key)
 {
-    if (!has_prefix(key, cluster_dir)) return true;
+    if (!has_prefix(key, cluster_dir)) return !is_sentinel(t, key);
     if (!has_prefix(key + strlen(cluster_dir), "topics/")) return false;
 
     enum object_kind kind;
