@@ -86,6 +86,7 @@ struct part_copy {
     bool is_mirrored;     /* It is read-only now. */
     int64_t lost_offset;  /* Of the last marker that it needs, and the source has compacted. */
     bool was_unproved;    /* When it was promoted. */
+    bool was_stopped;     /* When it was promoted. */
     int64_t assigned_end; /* The highest log end offset of a replica since the last rewind. */
     int64_t recopied_end; /* The highest end of a log that was then copied again. */
     uint32_t source_part; /* In the other history. */

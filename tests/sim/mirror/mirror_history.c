@@ -521,6 +521,7 @@ static void on_promoted(struct mirror_history *m, const struct meta_topic *t,
         copy->is_mirrored = false;
         copy->lost_end = 0;
         copy->was_unproved = meta_mirror_log_of(t, (int32_t)i)->is_unproved;
+        copy->was_stopped = own->mirror_state == MIRROR_STOPPED;
         copy->own_epoch = t->partitions[i].leader_epoch;
     }
 }

@@ -78,7 +78,8 @@ void schema_run_take_over(struct run *r)
     copy->own_epoch = r->history.parts[part].copy.own_epoch;
     copy->is_unproved = r->history.parts[part].copy.was_unproved;
     CHECK(copy->own_epoch > 0);
-    if (!r->cluster.options.mirror.fails_over) {
+    /* A stopped topic is promoted as it is, so it may be behind, as after a failover. */
+    if (!r->cluster.options.mirror.fails_over && !r->history.parts[part].copy.was_stopped) {
         copy->end = copy->origin->end;
         copy->complete_state = STATE_NEVER;
     }
