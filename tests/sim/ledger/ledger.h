@@ -196,7 +196,8 @@ void ledger_quorum_recovered(struct cluster *c,
                              bool (*is_known)(void *arg, const struct meta_position *p), void *arg);
 /* Restored controllers run on without a recovery, and have `image`. Nothing shows a record of the
  * lost history if later faults have destroyed all its copies. That history begins at the backup.
- * After the restore, it continues on the leaders that have decisions which `image` lacks. */
+ * After the restore, it continues on the leaders that have decisions which `image` lacks.
+ * The same holds in a copy of the cluster that has inherited such a record. */
 void ledger_restore_unnoticed(struct cluster *c, const struct meta_image *image, uint64_t saved_us,
                               uint64_t restored_us);
 

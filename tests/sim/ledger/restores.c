@@ -279,6 +279,16 @@ void ledger_quorum_recovered(struct cluster *c,
     }
 }
 
+/* A copy of the cluster that has inherited the entry has the same restored metadata. */
+static void except_unwitnessed(const struct ledger_entry *e)
+{
+    for (struct ledger_entry *x = ledger_same_id(e); x != NULL; x = x->same_id) {
+        bool is_inherited = x->log->is_copy && x->log->parent == e->log &&
+                            x->base_offset == e->base_offset && x->committed_us == e->committed_us;
+        if (x == e || is_inherited) ledger_except(x, UINT16_MAX, EXCEPTION_no_witness);
+    }
+}
+
 void ledger_restore_unnoticed(struct cluster *c, const struct meta_image *image, uint64_t saved_us,
                               uint64_t restored_us)
 {
@@ -292,7 +302,7 @@ void ledger_restore_unnoticed(struct cluster *c, const struct meta_image *image,
                 meta_relation_to(image, &e->committed_at) != META_LACKS)
                 continue;
             if (!copies_any_on_disk(e) && copies_in_bucket(e, UINT64_MAX) == 0)
-                ledger_except(e, UINT16_MAX, EXCEPTION_no_witness);
+                except_unwitnessed(e);
         }
     }
 }
