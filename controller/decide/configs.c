@@ -490,7 +490,7 @@ static struct refusal change(struct resource *r, int8_t operation, struct slice 
     return maybe_drain(r, key, value);
 }
 
-/* ---- A change of min.insync.replicas empties the ELR. ---- */
+/* ---- A change of min.insync.replicas empties the ELR, if the ISR reaches the new value. ---- */
 
 static bool touches_min_isr(const struct decision *d, uint32_t from)
 {
@@ -501,11 +501,40 @@ static bool touches_min_isr(const struct decision *d, uint32_t from)
     return false;
 }
 
+/* Returns the value that a topic or the cluster has after the decision; data is NULL for none. */
+static struct slice own_min_isr(const struct resource *r, int8_t type, const char *name)
+{
+    for (uint32_t i = r->d->count; i-- > 0;) {
+        const struct meta_record *record = &r->d->records[i];
+        if (record->kind == META_CONFIG && record->config.type == type &&
+            slice_equal(record->config.name, slice_of_text(name)) &&
+            slice_equal(record->config.key, slice_of_text(MIN_ISR)))
+            return record->config.value;
+    }
+    const char *value = meta_config_find(r->image, type, name, MIN_ISR);
+    return value != NULL ? slice_of_text(value) : (struct slice){0};
+}
+
+/* Returns whether the partition can commit records after the decision. */
+static bool reaches_min_isr(const struct resource *r, const struct meta_topic *t,
+                            const struct meta_partition *p)
+{
+    const struct config_key *key = topic_config_find(slice_of_text(MIN_ISR));
+    struct slice value = own_min_isr(r, CONFIG_RESOURCE_TOPIC, t->name);
+    if (value.data == NULL) value = own_min_isr(r, CONFIG_RESOURCE_BROKER, "");
+    if (value.data == NULL) value = slice_of_text(key->default_value);
+
+    int64_t wanted = 0;
+    CHECK(text_to_i64(value, &wanted));
+    return p->isr.count >= wanted || p->isr.count >= meta_replication_factor(p);
+}
+
 static void clear_elrs_of(const struct resource *r, const struct meta_topic *t)
 {
     for (uint32_t i = 0; i < t->partition_count; i++) {
         const struct meta_partition *p = &t->partitions[i];
         if (p->isr.count == 0 || (p->elr.count == 0 && p->eligible_exits == 0)) continue;
+        if (!reaches_min_isr(r, t, p)) continue;
         if (decision_has_partition(r->d, t->id, (int32_t)i)) continue;
         struct partition_change c = partition_change_of(r->image, t, (int32_t)i);
         partition_clear_elr(&c);
@@ -520,10 +549,8 @@ static void clear_elrs(const struct resource *r)
         clear_elrs_of(r, meta_topic_by_name(r->image, r->name));
         return;
     }
-    for (const struct meta_topic *t = r->image->topics_by_name; t != NULL; t = t->by_name.next) {
-        if (meta_config_find(r->image, CONFIG_RESOURCE_TOPIC, t->name, MIN_ISR) == NULL)
-            clear_elrs_of(r, t);
-    }
+    for (const struct meta_topic *t = r->image->topics_by_name; t != NULL; t = t->by_name.next)
+        clear_elrs_of(r, t);
 }
 
 /* ---- The two requests: resources, and of each the keys to change. ---- */

@@ -260,6 +260,8 @@ static const struct search_bounds BOUNDS[] = {
     {"last_runs", SEARCH_LARGE, ONE_BACKUP "backups=2"},
     {"late_recovery", SEARCH_LARGE, TWO_LEADERS "flush=1 delays=1 best=1 " ALL_DELAYS},
     {"synced_isr", SEARCH_LARGE, ANY_LOSS "flush=1 faults=4"},
+    {"changed_min_isr", SEARCH_LARGE,
+     "records=1 faults=4 crashes=1 settings=3 power=1 losses=1 tails=1"},
     {"late_small_isr", SEARCH_LARGE, ANY_LOSS ALL_DELAYS "replicas=2 flush=1 faults=4 delays=1"},
     {"blackouts", SEARCH_LARGE, "faults=3 crashes=1 blackouts=1 power=2 flush=1 best=1"},
     {"trimmed_tails", SEARCH_LARGE,

@@ -237,6 +237,24 @@ Test(alter_configs, another_min_isr_empties_the_elr_where_there_is_an_isr)
     fixture_close(f);
 }
 
+Test(alter_configs, the_elr_stays_while_the_isr_is_below_the_new_min_isr)
+{
+    struct fixture *f = fixture_with(3, "1,2,3");
+    fixture_fence(f, 3);
+    fixture_fence(f, 2);
+    const char *kept = "leader 1 epoch 0 isr 1 elr 2";
+    cr_assert_str_eq(fixture_text(f, "t"), kept);
+    cr_expect_eq(change(f, 4, "", CONFIG_OP_SET, "min.insync.replicas", "3"), 0);
+    cr_expect_str_eq(fixture_text(f, "t"), kept);
+    cr_expect_eq(change(f, 2, "t", CONFIG_OP_SET, "min.insync.replicas", " 2 "), 0);
+    cr_expect_str_eq(fixture_text(f, "t"), kept);
+    cr_expect_eq(change(f, 4, "", CONFIG_OP_SET, "min.insync.replicas", "1"), 0);
+    cr_expect_str_eq(fixture_text(f, "t"), kept);
+    cr_expect_eq(change(f, 2, "t", CONFIG_OP_DELETE, "min.insync.replicas", NULL), 0);
+    cr_expect_str_eq(fixture_text(f, "t"), "leader 1 epoch 0 isr 1 elr - last 2");
+    fixture_close(f);
+}
+
 /* ---- Where values come from. ---- */
 
 static const char *value_of(const struct fixture *f, const char *topic, const char *name,
