@@ -492,65 +492,74 @@ static struct refusal change(struct resource *r, int8_t operation, struct slice 
 
 /* ---- A change of min.insync.replicas empties the ELR, if the ISR reaches the new value. ---- */
 
-static bool touches_min_isr(const struct decision *d, uint32_t from)
+/* The settings after a whole request. Brokers apply them at once. */
+struct new_configs {
+    const struct meta_image *image;
+    struct decision *d;
+    uint32_t count; /* The first records of the decision, which have the changes. */
+};
+
+static bool changes_min_isr(const struct meta_record *record)
 {
-    for (uint32_t i = from; i < d->count; i++) {
-        if (d->records[i].kind != META_CONFIG) continue;
-        if (slice_equal(d->records[i].config.key, slice_of_text(MIN_ISR))) return true;
-    }
-    return false;
+    return record->kind == META_CONFIG && slice_equal(record->config.key, slice_of_text(MIN_ISR));
 }
 
-/* Returns the value that a topic or the cluster has after the decision; data is NULL for none. */
-static struct slice own_min_isr(const struct resource *r, int8_t type, const char *name)
+/* Returns the value of a topic or of the cluster; data is NULL for none. */
+static struct slice own_min_isr(const struct new_configs *n, int8_t type, const char *name)
 {
-    for (uint32_t i = r->d->count; i-- > 0;) {
-        const struct meta_record *record = &r->d->records[i];
-        if (record->kind == META_CONFIG && record->config.type == type &&
-            slice_equal(record->config.name, slice_of_text(name)) &&
-            slice_equal(record->config.key, slice_of_text(MIN_ISR)))
+    for (uint32_t i = n->count; i-- > 0;) {
+        const struct meta_record *record = &n->d->records[i];
+        if (changes_min_isr(record) && record->config.type == type &&
+            slice_equal(record->config.name, slice_of_text(name)))
             return record->config.value;
     }
-    const char *value = meta_config_find(r->image, type, name, MIN_ISR);
+    const char *value = meta_config_find(n->image, type, name, MIN_ISR);
     return value != NULL ? slice_of_text(value) : (struct slice){0};
 }
 
-/* Returns whether the partition can commit records after the decision. */
-static bool reaches_min_isr(const struct resource *r, const struct meta_topic *t,
-                            const struct meta_partition *p)
+static int64_t new_min_isr(const struct new_configs *n, const struct meta_topic *t)
 {
     const struct config_key *key = topic_config_find(slice_of_text(MIN_ISR));
-    struct slice value = own_min_isr(r, CONFIG_RESOURCE_TOPIC, t->name);
-    if (value.data == NULL) value = own_min_isr(r, CONFIG_RESOURCE_BROKER, "");
+    struct slice value = own_min_isr(n, CONFIG_RESOURCE_TOPIC, t->name);
+    if (value.data == NULL) value = own_min_isr(n, CONFIG_RESOURCE_BROKER, "");
     if (value.data == NULL) value = slice_of_text(key->default_value);
 
-    int64_t wanted = 0;
-    CHECK(text_to_i64(value, &wanted));
-    return p->isr.count >= wanted || p->isr.count >= meta_replication_factor(p);
+    int64_t min = 0;
+    CHECK(text_to_i64(value, &min));
+    return min;
 }
 
-static void clear_elrs_of(const struct resource *r, const struct meta_topic *t)
+static void clear_elrs_of(const struct new_configs *n, const struct meta_topic *t)
 {
+    int64_t min = 0; /* The look-up is slow, and rarely needed. */
     for (uint32_t i = 0; i < t->partition_count; i++) {
         const struct meta_partition *p = &t->partitions[i];
         if (p->isr.count == 0 || (p->elr.count == 0 && p->eligible_exits == 0)) continue;
-        if (!reaches_min_isr(r, t, p)) continue;
-        if (decision_has_partition(r->d, t->id, (int32_t)i)) continue;
-        struct partition_change c = partition_change_of(r->image, t, (int32_t)i);
+        if (min == 0) min = new_min_isr(n, t);
+        if (p->isr.count < min && p->isr.count < meta_replication_factor(p)) continue;
+        if (decision_has_partition(n->d, t->id, (int32_t)i)) continue;
+        struct partition_change c = partition_change_of(n->image, t, (int32_t)i);
         partition_clear_elr(&c);
-        partition_change_end(r->d, &c, true);
+        partition_change_end(n->d, &c, true);
     }
 }
 
 /* Not in slices: the high watermark may advance as soon as the new value is in effect. */
-static void clear_elrs(const struct resource *r)
+static void clear_elrs(const struct meta_image *image, struct decision *d)
 {
-    if (r->type == CONFIG_RESOURCE_TOPIC) {
-        clear_elrs_of(r, meta_topic_by_name(r->image, r->name));
-        return;
+    const struct new_configs n = {image, d, d->count};
+    bool has_new_default = false;
+    for (uint32_t i = 0; i < n.count; i++) {
+        const struct meta_record *record = &d->records[i];
+        if (!changes_min_isr(record)) continue;
+        if (record->config.type == CONFIG_RESOURCE_TOPIC)
+            clear_elrs_of(&n, meta_topic_by_name(image, record->config.name));
+        else
+            has_new_default = true;
     }
-    for (const struct meta_topic *t = r->image->topics_by_name; t != NULL; t = t->by_name.next)
-        clear_elrs_of(r, t);
+    if (!has_new_default) return;
+    for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next)
+        clear_elrs_of(&n, t);
 }
 
 /* ---- The two requests: resources, and of each the keys to change. ---- */
@@ -769,7 +778,6 @@ static void end_resource(struct resource *r, struct refusal refusal, uint32_t be
     if (refusal.error != 0) decision_truncate(r->d, before);
     if (r->d->count == before) return;
 
-    if (touches_min_isr(r->d, before)) clear_elrs(r);
     const struct meta_record *drain = find_drain(r->d, before);
     if (r->type == CONFIG_RESOURCE_TOPIC)
         decision_cause(r->d, "configuration of topic %s changed", r->text);
@@ -825,6 +833,7 @@ static int alter_all(const struct alteration *a, bool validate_only,
         results[i] = (struct altered_resource){refusal.error, refusal.text, r.type, r.name};
     }
     if (validate_only) decision_truncate(a->d, 0);
+    clear_elrs(a->image, a->d);
     *responses = (struct altered_resource_array){.items = results, .count = count};
     return 0;
 }

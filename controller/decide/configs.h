@@ -29,9 +29,9 @@ struct config_context {
 };
 
 /* Changes each resource completely or not at all. A refused resource does not affect the others of
- * the request. If min.insync.replicas changes, the eligible replicas (ELR) are no longer known to
- * have what is committed next, so the same batch empties the ELR of partitions that have an ISR
- * (KIP-966). Returns 0 or -ERR_LIMIT. */
+ * the request. If the ISR of a partition reaches the min.insync.replicas that it has after the
+ * whole request, its eligible replicas (ELR) may lack what is committed next. So the same batch
+ * empties that ELR (KIP-966). Returns 0 or -ERR_LIMIT. */
 MUST_USE int decide_incremental_alter_configs(
     const struct meta_image *image, const struct config_context *context,
     const struct incremental_alter_configs_request *request, struct decision *d,

@@ -51,7 +51,7 @@ void partition_remove_from_isr(struct partition_change *c, int32_t id, bool keep
  * to last_known_elr. */
 void partition_await_all_replicas(struct partition_change *c, int32_t id);
 
-/* Empties the ELR: the ISR has enough members, or min.insync.replicas has changed. */
+/* Empties the ELR: the ISR has enough members, possibly for a new min.insync.replicas. */
 void partition_clear_elr(struct partition_change *c);
 
 /* Records that this change loses committed records, or may (proto/meta/known_loss.h). The caller

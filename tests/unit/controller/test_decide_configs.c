@@ -255,6 +255,86 @@ Test(alter_configs, the_elr_stays_while_the_isr_is_below_the_new_min_isr)
     fixture_close(f);
 }
 
+struct two_min_isrs {
+    const char *own_before; /* NULL: none, also below. */
+    const char *cluster_before;
+    const char *own;
+    const char *cluster;
+    const char *expected;
+};
+
+#define KEPT "leader 1 epoch 0 isr 1 elr 2"
+#define EMPTIED "leader 1 epoch 0 isr 1 elr - last 2"
+
+static void change_both(const struct two_min_isrs *c, bool is_topic_first, bool validate_only)
+{
+    const char *name = "min.insync.replicas";
+    struct fixture *f = fixture_with(3, "1,2,3");
+    if (c->own_before != NULL) fixture_config(f, 2, "t", name, c->own_before);
+    fixture_config(f, 4, "", name, c->cluster_before);
+    fixture_fence(f, 3);
+    fixture_fence(f, 2);
+    cr_assert_str_eq(fixture_text(f, "t"), KEPT);
+
+    struct incremental_alter_configs_request_config own = {slice_of_text(name),
+                                                           CONFIG_OP_DELETE,
+                                                           {0}},
+                                                    cluster = {slice_of_text(name), CONFIG_OP_SET,
+                                                               slice_of_text(c->cluster)};
+    if (c->own != NULL) {
+        own.config_operation = CONFIG_OP_SET;
+        own.value = slice_of_text(c->own);
+    }
+    struct incremental_alter_configs_request_resource resources[2];
+    resources[!is_topic_first] =
+        (struct incremental_alter_configs_request_resource){2, slice_of_text("t"), {&own, 1}};
+    resources[is_topic_first] =
+        (struct incremental_alter_configs_request_resource){4, slice_of_text(""), {&cluster, 1}};
+    struct incremental_alter_configs_request request = {.resources = {resources, 2},
+                                                        .validate_only = validate_only};
+    struct incremental_alter_configs_response reply;
+    cr_assert_eq(decide_incremental_alter_configs(&f->image, &f->context, &request, &f->d, &reply),
+                 0);
+    if (f->d.count > 0) fixture_commit(f);
+    cr_expect_str_eq(fixture_text(f, "t"), validate_only ? KEPT : c->expected,
+                     "topic %s, cluster %s, the topic is first: %d", c->own ? c->own : "-",
+                     c->cluster, is_topic_first);
+    fixture_close(f);
+}
+
+Test(alter_configs, only_the_min_isr_after_the_whole_request_decides_on_the_elr)
+{
+    static const struct two_min_isrs cases[] = {
+        {NULL, "2", "2", "1", KEPT},
+        {"2", "1", NULL, "2", KEPT},
+        {NULL, "2", "1", "3", EMPTIED},
+        {"2", "2", NULL, "1", EMPTIED},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        change_both(&cases[i], true, false);
+        change_both(&cases[i], false, false);
+        change_both(&cases[i], true, true);
+    }
+}
+
+Test(alter_configs, a_min_isr_that_the_older_request_omits_decides_on_the_elr)
+{
+    for (int is_lower = 0; is_lower <= 1; is_lower++) {
+        struct fixture *f = fixture_with(2, "1,2");
+        fixture_config(f, 2, "t", "min.insync.replicas", "2");
+        fixture_config(f, 4, "", "min.insync.replicas", is_lower ? "1" : "3");
+        fixture_fence(f, 2);
+        struct alter_configs_request_resource resource = {.resource_type = 2,
+                                                          .resource_name = slice_of_text("t")};
+        struct alter_configs_request request = {.resources = {&resource, 1}};
+        struct alter_configs_response reply;
+        cr_assert_eq(decide_alter_configs(&f->image, &f->context, &request, &f->d, &reply), 0);
+        fixture_commit(f);
+        cr_expect_str_eq(fixture_text(f, "t"), is_lower ? EMPTIED : KEPT);
+        fixture_close(f);
+    }
+}
+
 /* ---- Where values come from. ---- */
 
 static const char *value_of(const struct fixture *f, const char *topic, const char *name,
