@@ -229,7 +229,7 @@ static struct run *open_cluster(const struct cluster_options *options, struct ru
     }
     struct prng own = sim_prng(r->cluster.sim, o.salt + 12300);
     r->cluster.s3.tells_time = prng_chance(&own, 3, 4);
-    ledger_join(&r->cluster, other == NULL ? NULL : &other->cluster);
+    ledger_join(&r->cluster, &r->oracles.committed_image, other == NULL ? NULL : &other->cluster);
     history_init(&r->history, &r->cluster);
     oracles_open(&r->oracles, &r->cluster, &r->history);
     if (o.access_pause_ms > 0)

@@ -172,10 +172,7 @@ static void note_assignment(struct ledger_log *log, const struct replica *r)
 {
     if (log->count > 0 && log->entries[log->count - 1]->leader_epoch > r->leader_epoch) return;
 
-    const struct controller *active = cluster_active(log->cluster);
-    const struct meta_partition *state =
-        active == NULL ? NULL
-                       : meta_partition_find(controller_image(active), log->topic_id, log->number);
+    const struct meta_partition *state = ledger_partition(log);
     bool is_late = state != NULL && state->partition_epoch > r->partition_epoch;
     for (uint32_t i = 0; i < r->replicas.count; i++) {
         if (is_late && !id_set_has(&state->replicas, r->replicas.ids[i])) continue;

@@ -350,13 +350,9 @@ static bool was_never_listed(const struct cluster *c, const struct sim_object *o
  * guarantees, the metadata may have gone back. */
 static bool is_above_tier_end(const struct ledger_entry *e)
 {
-    const struct cluster *c = e->log->cluster;
-    const struct controller *active = cluster_active(c);
-    if (c->is_past_guarantees) return e->base_offset >= e->log->tier_end_max;
-    if (active == NULL) return false;
+    if (e->log->cluster->is_past_guarantees) return e->base_offset >= e->log->tier_end_max;
 
-    const struct meta_partition *state =
-        meta_partition_find(controller_image(active), e->log->topic_id, e->log->number);
+    const struct meta_partition *state = ledger_partition(e->log);
     return state != NULL && state->tier != NULL && e->base_offset >= state->tier->end;
 }
 

@@ -17,6 +17,11 @@ struct ledger_cluster *ledger_cluster(const struct cluster *c)
     return &l->clusters[i];
 }
 
+const struct meta_partition *ledger_partition(const struct ledger_log *log)
+{
+    return meta_partition_find(ledger_cluster(log->cluster)->committed, log->topic_id, log->number);
+}
+
 bool ledger_follows(const char *topic)
 {
     return !topic_is_restored(topic) && !topic_is_unclean(topic);
@@ -247,13 +252,10 @@ bool ledger_next_unknown(struct cluster *c, const struct meta_image *image, uint
 
 void ledger_vanished(struct cluster *c, const char *topic, int32_t number)
 {
-    const struct controller *active = cluster_active(c);
     for (uint32_t i = 0; i < c->ledger->log_count; i++) {
         struct ledger_log *log = c->ledger->logs[i];
         if (log->cluster != c || log->number != number || strcmp(log->topic, topic) != 0) continue;
-        if (active != NULL &&
-            meta_partition_find(controller_image(active), log->topic_id, number) != NULL)
-            continue; /* A new topic has taken the name. */
+        if (ledger_partition(log) != NULL) continue; /* A new topic has taken the name. */
 
         log->has_vanished = true;
         for (uint32_t k = 0; k < log->count; k++)
@@ -348,7 +350,9 @@ void ledger_after_turn(struct cluster *c, struct sim_node *node, uint32_t actor)
 
     bool is_active = n->controller != NULL && n->controller == cluster_active(c);
     const struct meta_image *committed = is_active ? cluster_committed(c) : NULL;
-    if (is_active) alarms_follow_metadata(ledger_cluster(c), controller_tentative(n->controller));
+    const struct meta_image *decided = is_active ? controller_tentative(n->controller) : NULL;
+    if (decided != NULL && decided->term == controller_term(n->controller))
+        alarms_follow_metadata(ledger_cluster(c), decided);
     if (committed != NULL) buckets_follow_metadata(ledger_cluster(c), committed);
     if (!n->is_broker) follow_deletions(ledger_cluster(c), n->controller);
     if (c->is_past_guarantees && committed != NULL) restores_follow_recoveries(c, committed);
@@ -379,7 +383,7 @@ struct ledger_counts ledger_counts(const struct cluster *c)
     return counts;
 }
 
-void ledger_join(struct cluster *c, const struct cluster *other)
+void ledger_join(struct cluster *c, const struct meta_image *committed, const struct cluster *other)
 {
     struct ledger *l = other != NULL ? other->ledger : zeroed(sizeof *l);
     CHECK(l->cluster_count < LEDGER_CLUSTERS_MAX);
@@ -387,7 +391,7 @@ void ledger_join(struct cluster *c, const struct cluster *other)
     c->ledger = l;
     c->exceptions = &l->exceptions;
     l->sim = c->sim;
-    l->clusters[l->cluster_count++].cluster = c;
+    l->clusters[l->cluster_count++] = (struct ledger_cluster){.cluster = c, .committed = committed};
     struct sim_watcher watcher = copies_watcher(l);
     watcher.on_line = reports_on_line;
     watcher.on_change = buckets_on_change;

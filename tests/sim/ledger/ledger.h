@@ -67,8 +67,9 @@ struct ledger_log;
 bool ledger_follows(const char *topic);
 
 /* Adds a cluster to the ledger of `other`, or to a new one if that is NULL. Sets c->ledger and
- * c->exceptions. */
-void ledger_join(struct cluster *c, const struct cluster *other);
+ * c->exceptions. The caller keeps the cluster's last committed metadata in `committed`. */
+void ledger_join(struct cluster *c, const struct meta_image *committed,
+                 const struct cluster *other);
 /* Before the cluster is closed. The first call ends all checks; the last one frees the ledger. */
 void ledger_leave(struct cluster *c);
 void ledger_after_turn(struct cluster *c, struct sim_node *node, uint32_t actor);

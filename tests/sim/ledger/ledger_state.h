@@ -224,6 +224,7 @@ struct recorded_loss {
 
 struct ledger_cluster {
     struct cluster *cluster;
+    const struct meta_image *committed; /* It stays while no controller leads, or one replays. */
     /* A copy of the cluster has the same topic IDs, and uses the same epochs for its elections. */
     uint32_t leaderless_count;
     uint32_t leaderless_capacity;
@@ -328,6 +329,8 @@ void buckets_follow_metadata(struct ledger_cluster *c, const struct meta_image *
 
 /* entries.c */
 struct ledger_cluster *ledger_cluster(const struct cluster *c);
+/* Returns the log's partition in the last committed metadata, or NULL. */
+const struct meta_partition *ledger_partition(const struct ledger_log *log);
 void ledger_append(struct ledger_log *log, struct ledger_entry entry, uint64_t size);
 struct ledger_entry *ledger_find(const struct ledger_log *log, uint64_t first_id,
                                  int64_t base_offset);

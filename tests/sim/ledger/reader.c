@@ -44,10 +44,10 @@ static bool is_read(const struct ledger_log *log)
 
 static struct ledger_log *find_unread(struct cluster *c)
 {
-    const struct controller *active = cluster_active(c);
-    if (active == NULL) return NULL;
+    const struct meta_image *image = cluster_committed(c);
+    if (image == NULL) return NULL;
 
-    const struct meta_topic *t = controller_image(active)->topics_by_name;
+    const struct meta_topic *t = image->topics_by_name;
     for (; t != NULL; t = t->by_name.next) {
         for (uint32_t i = 0; i < t->partition_count && ledger_follows(t->name); i++) {
             struct ledger_log *log = ledger_log(c, t->id, t->name, (int32_t)i);
@@ -73,7 +73,7 @@ static struct client_partition find_leader(struct client *c, const struct ledger
     if (t != NULL && (uint32_t)log->number < t->partition_count) return t->partitions[log->number];
     if (t != NULL || !log->is_internal) return (struct client_partition){.leader = META_NOBODY};
 
-    const struct meta_image *image = controller_image(cluster_active(c->cluster));
+    const struct meta_image *image = cluster_committed(c->cluster);
     const struct meta_partition *p = meta_partition_find(image, log->topic_id, log->number);
     return (struct client_partition){p->leader, p->leader_epoch};
 }
@@ -291,7 +291,8 @@ bool reader_read_all_with(struct client *c, void (*help)(void *arg), void *arg)
     sim_node_wake(c->node);
     const struct ledger_log *log;
     struct progress progress = {0};
-    for (uint32_t ms = 0; (log = find_unread(cluster)) != NULL || cluster_active(cluster) == NULL;
+    for (uint32_t ms = 0;
+         (log = find_unread(cluster)) != NULL || cluster_committed(cluster) == NULL;
          ms += STEP_MS) {
         check_progress(r, log, &progress, ms);
         if (help != NULL && ms % HELP_MS == HELP_MS - STEP_MS) help(arg);
