@@ -236,13 +236,15 @@ bool run_has_read_local_records(struct run *r)
 }
 
 /* A producer with acks=1 is done before its last batch is committed. One that has given up is done
- * even before its batch is written. */
+ * even before its batch is written. The final check also reads the temporary topics. */
 static bool are_logs_committed(struct run *r)
 {
     for (uint32_t i = 0; i < r->history.part_count; i++) {
         const struct part_info *part = &r->history.parts[i];
         const struct meta_partition *state = oracles_partition(&r->oracles, i);
-        if (!is_waited_for(&r->history, part) || state == NULL || state->leader < 1) continue;
+        if (topic_is_internal(&r->history.topics[part->topic])) continue;
+        if (history_has_live_source(&r->history, part) || state == NULL || state->leader < 1)
+            continue;
 
         const struct partition *p =
             cluster_replica(&r->cluster.brokers[state->leader - 1],
@@ -292,6 +294,7 @@ bool run_have_transactions_ended(struct run *r)
     for (uint32_t i = 0; i < r->history.part_count; i++) {
         const struct txn_part *p = txn_history_update(t, i);
         if (p->first_open == p->span_count || oracles_partition(&r->oracles, i) == NULL) continue;
+        if (r->history.parts[i].copy.is_mirrored) continue; /* Only its source can end them. */
         const struct txn_span *span = &p->spans[p->first_open];
         return waits(r, "transaction %u of x%u is open at %lld of %s", span->txn,
                      txn_history_find(t, span->txn)->id, (long long)span->first_offset,

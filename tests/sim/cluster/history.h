@@ -190,6 +190,12 @@ struct history {
     uint64_t acked_us;       /* Time of the last acknowledgement. */
 };
 
+/* Returns whether a mirror copies the log from a source that is still written. */
+static inline bool history_has_live_source(const struct history *h, const struct part_info *p)
+{
+    return p->copy.is_mirrored && !h->peer->is_final;
+}
+
 void history_init(struct history *h, struct cluster *cluster);
 void history_free(struct history *h);
 

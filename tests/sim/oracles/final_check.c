@@ -62,7 +62,7 @@ static void note_found(struct validate *j, const struct committed_batch *b)
 static bool must_be_committed(const struct validate *j, int64_t offset)
 {
     const struct part_info *log = &j->history->parts[j->part];
-    return offset < log->committed_end || !log->copy.is_mirrored || j->history->peer->is_final;
+    return offset < log->committed_end || !history_has_live_source(j->history, log);
 }
 
 static bool visit_batch(void *arg, struct slice batch, const struct record_batch_header *header)
