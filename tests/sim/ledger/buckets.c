@@ -107,6 +107,7 @@ void ledger_copy_starts(struct cluster *copy, const struct cluster *original, ui
     ledger_cluster(copy)->copied_us = sim_now_us(copy->sim);
     ledger_cluster(copy)->may_adopt = ledger_cluster(original)->may_adopt;
     ledger_cluster(copy)->is_mixed = ledger_cluster(original)->is_mixed;
+    ledger_cluster(copy)->recovered_us = ledger_cluster(original)->recovered_us;
     alarms_inherit(ledger_cluster(copy), ledger_cluster(original));
 }
 
@@ -174,7 +175,7 @@ void ledger_excuse_unlisted(struct cluster *c)
     const struct ledger *l = c->ledger;
     for (uint32_t i = 0; i < l->log_count; i++) {
         const struct ledger_log *log = l->logs[i];
-        if (log->cluster != c || log->rolled_us == 0) continue;
+        if (log->rolled_us == 0 || bucket_of(log->cluster) != bucket_of(c)) continue;
 
         int64_t end = readable_end(bucket_of(c), log);
         for (uint32_t k = 0; k < log->count; k++) {

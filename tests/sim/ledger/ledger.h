@@ -183,7 +183,8 @@ void ledger_restored_beside_entry(struct ledger_log *log, int64_t from, int64_t 
 void ledger_files_saved(struct cluster *c);
 void ledger_files_restored(struct cluster *c, uint64_t saved_us, const struct meta_image *last);
 /* Call it after that, and after the loss of objects. Nothing shows the records from after the
- * copies once both their objects and the manifests that list them are lost. */
+ * copies once both their objects and the manifests that list them are lost. That holds in each
+ * cluster that uses the bucket of `c`. */
 void ledger_excuse_unlisted(struct cluster *c);
 
 /* After ledger_inherit_files(), before `copy` starts. It cannot know of records that the original
@@ -198,7 +199,7 @@ void ledger_quorum_recovered(struct cluster *c,
 /* Restored controllers run on without a recovery, and have `image`. Nothing shows a record of the
  * lost history if later faults have destroyed all its copies. That history begins at the backup.
  * After the restore, it continues on the leaders that have decisions which `image` lacks.
- * The same holds in a copy of the cluster that has inherited such a record. */
+ * Does nothing after a later recovery, and in a copy that was made before the restore. */
 void ledger_restore_unnoticed(struct cluster *c, const struct meta_image *image, uint64_t saved_us,
                               uint64_t restored_us);
 

@@ -247,10 +247,10 @@ struct ledger_cluster {
     uint64_t copied_generation;
     uint64_t asked_copy_us; /* When its mirror was last connected to a copy of the source. */
     bool needs_takeover;
-    bool may_adopt;     /* It may continue after the objects of another copy of the cluster. */
-    bool is_mixed;      /* A broker has joined another copy of it. */
-    bool has_histories; /* Its metadata have META_LEVEL_HISTORY. */
-    bool was_recovered; /* ledger_quorum_recovered() */
+    bool may_adopt;        /* It may continue after the objects of another copy of the cluster. */
+    bool is_mixed;         /* A broker has joined another copy of it. */
+    bool has_histories;    /* Its metadata have META_LEVEL_HISTORY. */
+    uint64_t recovered_us; /* ledger_quorum_recovered(), also before it was copied; 0: never. */
     uint32_t untiered_count;
     char untiered[LEDGER_UNTIERED_MAX][32];
 };

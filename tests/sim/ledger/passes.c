@@ -41,7 +41,7 @@ static bool by_bucket(const struct ledger_log *copy)
 static bool by_broker(const struct ledger_log *copy)
 {
     return copy->is_copy && copy->had_misled_replica &&
-           ledger_cluster(copy->parent->cluster)->was_recovered;
+           ledger_cluster(copy->parent->cluster)->recovered_us > 0;
 }
 
 static bool may_hold(const struct ledger_log *log, const struct ledger_log *origin,

@@ -260,7 +260,7 @@ void ledger_files_restored(struct cluster *c, uint64_t saved_us, const struct me
 void ledger_quorum_recovered(struct cluster *c,
                              bool (*is_known)(void *arg, const struct meta_position *p), void *arg)
 {
-    ledger_cluster(c)->was_recovered = true;
+    ledger_cluster(c)->recovered_us = sim_now_us(c->sim);
     const struct ledger *l = c->ledger;
     for (uint32_t i = 0; i < l->log_count; i++) {
         const struct ledger_log *log = l->logs[i];
@@ -279,19 +279,13 @@ void ledger_quorum_recovered(struct cluster *c,
     }
 }
 
-/* A copy of the cluster that has inherited the entry has the same restored metadata. */
-static void except_unwitnessed(const struct ledger_entry *e)
-{
-    for (struct ledger_entry *x = ledger_same_id(e); x != NULL; x = x->same_id) {
-        bool is_inherited = x->log->is_copy && x->log->parent == e->log &&
-                            x->base_offset == e->base_offset && x->committed_us == e->committed_us;
-        if (x == e || is_inherited) ledger_except(x, UINT16_MAX, EXCEPTION_no_witness);
-    }
-}
-
 void ledger_restore_unnoticed(struct cluster *c, const struct meta_image *image, uint64_t saved_us,
                               uint64_t restored_us)
 {
+    const struct ledger_cluster *own = ledger_cluster(c);
+    bool is_earlier_copy = own->copied_us != 0 && own->copied_us < restored_us;
+    if (is_earlier_copy || own->recovered_us > restored_us) return;
+
     const struct ledger *l = c->ledger;
     for (uint32_t i = 0; i < l->log_count; i++) {
         const struct ledger_log *log = l->logs[i];
@@ -302,7 +296,7 @@ void ledger_restore_unnoticed(struct cluster *c, const struct meta_image *image,
                 meta_relation_to(image, &e->committed_at) != META_LACKS)
                 continue;
             if (!copies_any_on_disk(e) && copies_in_bucket(e, UINT64_MAX) == 0)
-                except_unwitnessed(e);
+                ledger_except(e, UINT16_MAX, EXCEPTION_no_witness);
         }
     }
 }

@@ -21,7 +21,6 @@ struct accident {
     struct meta_image saved; /* As of the backup. */
     uint64_t saved_us;
     uint64_t restored_us;
-    uint64_t recovery_count; /* At that time. */
 };
 
 static bool is_in_order(const struct mistake *m)
@@ -298,18 +297,20 @@ static bool restore_controllers(struct mistake *m)
         extent == 0 ? restore_one(m) : restore_several(m, extent == 1 ? all / 2 + 1 : all);
     meta_image_close(&a->saved);
     a->restored_us = sim_now_us(m->run->cluster.sim);
-    a->recovery_count = m->counts->quorum_recovery;
     if (!is_made) release_brokers(m);
     return is_made;
 }
 
-/* The brokers that have refused the controllers may lose their disks before the recovery. */
+/* The brokers that have refused the controllers may lose their disks before the recovery. A copy
+ * of the cluster gets no recovery: it is stopped if a broker refuses. */
 static const char *remedy_restored(struct mistake *m)
 {
     const struct accident *a = m->state;
-    const char *left = remedy(m);
-    if (left == NULL && m->counts->quorum_recovery == a->recovery_count)
-        ledger_restore_unnoticed(&m->run->cluster, image_of(m), a->saved_us, a->restored_us);
+    struct cluster *c = &m->run->cluster;
+    bool is_copy = mistake_is_in_copy(m);
+    const char *left = is_copy ? NULL : remedy(m);
+    bool runs_on = is_copy ? quorum_is_in_order(c) && cluster_committed(c) != NULL : left == NULL;
+    if (runs_on) ledger_restore_unnoticed(c, image_of(m), a->saved_us, a->restored_us);
     return left;
 }
 
@@ -318,6 +319,7 @@ const struct mistake_type mistake_old_controllers = {.state_size = sizeof(struct
                                                      .make = restore_controllers,
                                                      .end = release_brokers,
                                                      .remedy = remedy_restored,
+                                                     .is_inherited = true,
                                                      .halts = QUORUM_HALTS};
 
 /* ---- Most controllers, or all, start with empty disks. ---- */

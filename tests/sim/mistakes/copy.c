@@ -218,6 +218,7 @@ static void give_own_bucket(struct mistake *m)
             sim_bucket_put(&c->s3.bucket, o->key, buf_slice(o->bytes), &(bool){false});
         copy->source_writer = o->writer;
         copy->written_for = o->written_for;
+        copy->is_replaced_by_fault = o->is_replaced_by_fault;
     }
     ledger_own_objects(c);
 }
