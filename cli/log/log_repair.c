@@ -46,7 +46,8 @@ struct repair {
     int64_t used_end;
     bool yes;
     uint32_t damaged;
-    bool has_holes; /* The repair gives up offsets. */
+    uint32_t invalid_count; /* Files that the broker can rebuild. */
+    bool has_holes;         /* The repair gives up offsets. */
 };
 
 /* A damaged segment and its errors. */
@@ -521,18 +522,25 @@ static void add_rebuildable(void *arg, const struct fs_entry *entry)
     static const char *const extensions[] = {".index", ".timeindex", ABORTED_EXTENSION,
                                              ".snapshot"};
     int64_t base = 0;
+    if (!entry->is_dir && strcmp(entry->name, CHECKPOINT_NAME) == 0) strings_add(arg, entry->name);
     for (size_t i = 0; !entry->is_dir && i < sizeof extensions / sizeof extensions[0]; i++) {
         if (files_parse_as(entry->name, extensions[i], &base)) strings_add(arg, entry->name);
     }
 }
 
-static int remove_if_invalid(const struct repair *r, const char *name)
+static int remove_if_invalid(struct repair *r, const char *name)
 {
     struct path path = files_named(r->dir, name);
     struct log_dump dump = {.is_silent = true};
     if (!log_dump_path(&dump, path.text) || dump.error_count == 0) return EXIT_OK;
 
-    int rc = files_remove_digest(r->fs, r->dir);
+    r->invalid_count++;
+    if (!r->yes) {
+        printf("%s is invalid; no record is lost\n", path.text);
+        return EXIT_OK;
+    }
+    /* The digest has a copy of the epochs. */
+    int rc = strcmp(name, CHECKPOINT_NAME) == 0 ? 0 : files_remove_digest(r->fs, r->dir);
     if (rc == 0) rc = r->fs->ops->unlink(r->fs, path.text);
     if (rc != 0) return fail("%s: %s", path.text, err_text(rc));
     printf("%s was invalid and is removed; the broker rebuilds it\n", path.text);
@@ -541,7 +549,7 @@ static int remove_if_invalid(const struct repair *r, const char *name)
 
 /* Removes the files that the broker can rebuild from the log, if they are invalid. This comes last,
  * because the segments are repaired with the help of the transaction indexes. */
-static int repair_other_files(const struct repair *r)
+static int repair_other_files(struct repair *r)
 {
     struct strings names = {0};
     int rc = r->fs->ops->list(r->fs, r->dir, add_rebuildable, &names);
@@ -554,9 +562,15 @@ static int repair_other_files(const struct repair *r)
 
 static int print_result(const struct repair *r)
 {
-    if (r->damaged == 0) {
+    if (r->damaged == 0 && r->invalid_count == 0) {
         printf("%s: no errors found; nothing to do\n", r->name);
         return EXIT_OK;
+    }
+    if (r->damaged == 0) {
+        printf("%s: the segments need no repair\n", r->name);
+        if (r->yes) return EXIT_OK;
+        puts("Nothing was changed. --yes removes the invalid files, and the broker rebuilds them.");
+        return EXIT_FAILED;
     }
     if (r->has_holes)
         puts("The repaired replica states which offsets it lacks. It fetches them from a replica "
@@ -589,7 +603,7 @@ int log_repair(const char *directory, bool yes)
     struct salvage s = {.epoch = -1};
     for (uint32_t i = 0; status == EXIT_OK && i < r.logs.count; i++)
         status = repair_segment(&r, i, &s);
-    if (status == EXIT_OK && yes && r.damaged > 0) status = repair_other_files(&r);
+    if (status == EXIT_OK) status = repair_other_files(&r);
     if (status == EXIT_OK) status = print_result(&r);
     epochs_close(&r.epochs);
     bases_close(&r.logs);

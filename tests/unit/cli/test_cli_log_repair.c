@@ -79,3 +79,26 @@ Test(cli_log_repair, removes_the_indexes_of_a_missing_segment)
     put(SECOND ".index", entry, sizeof entry);
     assert_repair_leaves_no_error();
 }
+
+Test(cli_log_repair, removes_an_invalid_epoch_checkpoint)
+{
+    put("t-0/leader-epoch-checkpoint", "0\n2\n0 0\n", 8);
+    assert_repair_leaves_no_error();
+}
+
+Test(cli_log_repair, finds_an_invalid_index_in_an_intact_log)
+{
+    put_segment(SECOND ".log", 10);
+    put("t-0/leader-epoch-checkpoint", "0\n1\n0 0\n", 8);
+    put(FIRST ".index", zeros, 3);
+    assert_repair_leaves_no_error();
+    cr_assert_eq(access("t-0/leader-epoch-checkpoint", F_OK), 0, "a valid file stays");
+}
+
+Test(cli_log_repair, a_dry_run_reports_an_invalid_index_and_keeps_it)
+{
+    put_segment(SECOND ".log", 10);
+    put(FIRST ".index", zeros, 3);
+    cr_assert_eq(log_repair("t-0", false), 1);
+    cr_assert_eq(access(FIRST ".index", F_OK), 0);
+}
