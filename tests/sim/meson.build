@@ -171,6 +171,6 @@ test('compaction_bound', executable('test_compaction_bound', 'scenarios/test_com
 
 test('cluster_commands', executable('test_cluster_commands', 'command/test_commands.c', 'command/test_bucket_commands.c',
   'command/test_hole_commands.c', 'command/test_lost_objects.c', 'command/test_ownership.c', 'command/test_quorum_commands.c',
-  'command/test_failover_commands.c', 'command/test_rewind_commands.c',
+  'command/test_failover_commands.c', 'command/test_rewind_commands.c', 'command/test_cut_off_source.c',
   'cluster/disk_log.c', 'scenarios/uploads/upload_rig.c', include_directories: root, c_args: unit_args, dependencies: [criterion, sim_command],
   link_with: [cluster_rig, sim_world, raft, broker, replica, journal, controller, meta, proto, security, common]), env: no_fill, timeout: 300)

@@ -33,13 +33,15 @@ static const struct source_broker *find_broker(const struct source *s, int32_t i
     return NULL;
 }
 
-static void learn_brokers(struct source *s, struct metadata_response_broker_array brokers)
+static void learn_brokers(struct source *s, const struct metadata_response *m)
 {
+    struct metadata_response_broker_array brokers = m->brokers;
     const struct metadata_response_broker *items = brokers.items;
     uint32_t count = brokers.count < BROKERS_MAX ? (uint32_t)brokers.count : BROKERS_MAX;
     free(s->brokers);
     s->brokers = zeroed(count * sizeof *s->brokers);
     s->broker_count = 0;
+    s->is_unconfirmed = m->is_unconfirmed;
     for (uint32_t i = 0; i < count; i++) {
         struct source_broker *b = &s->brokers[s->broker_count];
         b->id = items[i].node_id;
@@ -64,7 +66,7 @@ struct source_failure addresses_on_metadata(struct source_link *l,
                           SLICE_TEXT(id), s->cluster_id);
 
     /* A broker that is starting can list none. */
-    if (m->brokers.count > 0) learn_brokers(s, m->brokers);
+    if (m->brokers.count > 0) learn_brokers(s, m);
     return (struct source_failure){0};
 }
 

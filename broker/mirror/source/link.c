@@ -191,7 +191,8 @@ static void on_rebootstrap_failure(struct source_request *r, int16_t error, cons
 }
 
 /* The known brokers may be those of a copy of the source, which list only each other. If one of
- * them is a bootstrap server, the owners' Metadata requests reach it in turn. */
+ * them is a bootstrap server, the owners' Metadata requests reach it in turn. But an unconfirmed
+ * list may lack all brokers that have current metadata. */
 void source_link_maybe_rebootstrap(struct source *s)
 {
     static const struct source_ops OPS = {KAFKA_API_METADATA, METADATA_WITHOUT_CREATION,
@@ -200,7 +201,7 @@ void source_link_maybe_rebootstrap(struct source *s)
     if (env_now_ms(s->env) < s->rebootstrap_ms || s->rebootstrap.exchange != NULL) return;
 
     s->rebootstrap_ms = env_now_ms(s->env) + SOURCE_REBOOTSTRAP_MS;
-    if (s->broker_count == 0 || addresses_include_bootstrap(s)) return;
+    if (s->broker_count == 0 || (addresses_include_bootstrap(s) && !s->is_unconfirmed)) return;
 
     s->next_bootstrap++;
     s->rebootstrap.ops = &OPS;

@@ -131,6 +131,7 @@ struct source {
 
     struct source_broker *brokers; /* Of the last Metadata response. */
     uint32_t broker_count;
+    bool is_unconfirmed; /* The broker that has listed them had lost its controllers. */
     uint32_t bootstrap_count;
     uint32_t next_address; /* For SOURCE_ANY: among the bootstrap servers, then the brokers. */
     struct source_request lookup;
