@@ -241,7 +241,7 @@ static enum rpc_disk replica_health(const struct shard *s, const struct partitio
     if (rescue_delays_report(p)) return RPC_DISK_SLOW;
     if (p->state == PARTITION_FAILED || corruption_must_report(p)) return RPC_DISK_LOST;
     if (partition_is_below_reported_end(p) || loss_is_unreported(p)) return RPC_DISK_LOST;
-    if (holes_make_lost(p)) return RPC_DISK_LOST;
+    if (holes_make_lost(p) || p->follow.is_leaving) return RPC_DISK_LOST;
     if (lacks_space_for_move(s, p, state)) return RPC_DISK_SLOW;
     /* If there is only one disk and it is slow, the whole broker hangs; the heartbeats report
      * that. */

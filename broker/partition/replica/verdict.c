@@ -226,6 +226,12 @@ static bool has_compacted_rewind(const struct log_facts *f)
     return f->log.is_mirror && f->answer.offset < f->log.compacted_below;
 }
 
+/* The leader keeps committed records, so an election must not choose the emptied log. */
+static bool must_leave_before_rewind(const struct log_facts *f)
+{
+    return has_compacted_rewind(f) && f->answer.log_start < f->answer.offset && !is_ineligible(f);
+}
+
 /* After an unclean election, the leader has records that the tail has replaced here. It may not
  * have synced those below the tail, so they are kept, too (rule 18). */
 static bool has_compacted_tail(const struct log_facts *f)
@@ -492,6 +498,7 @@ ROW(DIVERGED, shares_nothing_to_choose, SET_ASIDE,   NO_COMMON_RECORD, ZERO,    
 ROW(DIVERGED, diverges_below_start,     START_AGAIN, NO_COMMON_RECORD, LEADER_START,
                                                                        deleted_by_leader),
 ROW(DIVERGED, has_no_tail,              CONTINUE,    NONE,             NONE,         NULL),
+ROW(DIVERGED, must_leave_before_rewind, WAIT,        COMPACTED_REWIND, NONE,         NULL),
 ROW(DIVERGED, has_compacted_rewind,     START_AGAIN, COMPACTED_REWIND, LEADER_START, NULL),
 ROW(DIVERGED, has_compacted_tail,       START_AGAIN, COMPACTED_TAIL,   LEADER_START, NULL),
 ROW(DIVERGED, always,                   TRUNCATE,    DIVERGED,         ANSWER, uncommitted_tail),

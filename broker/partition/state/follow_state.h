@@ -12,6 +12,7 @@ struct partition_follow {
     int64_t leader_start; /* The log start offset in the last response of a leader; 0: none. */
     int32_t reported_epoch;
     bool may_be_behind;   /* After a repair, the log may end below reported_end. */
+    bool is_leaving;      /* It is reported as lost, so that it may remove its log (follow.h). */
     bool is_proven;       /* In this run, the log has been empty or in the ISR (follow.h). */
     bool is_added;        /* A reassignment adds this replica. */
     bool lacks_producers; /* A reset has left it without the producers of earlier records. */

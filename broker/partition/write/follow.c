@@ -77,9 +77,16 @@ bool partition_is_below_reported_end(const struct partition *p)
            journal_written(p->journal) < p->follow.reported_end;
 }
 
+static void set_leaving(struct partition *p, bool is_leaving)
+{
+    if (p->follow.is_leaving != is_leaving) p->host->health_changed = true;
+    p->follow.is_leaving = is_leaving;
+}
+
 void follow_on_assign(struct partition *p, const struct meta_partition *state)
 {
     int32_t id = p->host->options->id;
+    set_leaving(p, false); /* The next response decides again. */
     if (state->leader == id) p->tier.removal.reset_end = 0;
     p->follow.is_added = id_set_has(&state->adding, id);
     /* A snapshot of the metadata can hide that the replica was removed in between. */
@@ -439,6 +446,16 @@ bool follow_maybe_cut(struct partition *p)
     return true;
 }
 
+static bool remove_diverged(struct partition *p, const struct log_facts *f)
+{
+    struct verdict v = decide(p, f);
+    set_leaving(p, v.action == VERDICT_WAIT);
+    if (v.action == VERDICT_WAIT) return false;
+
+    if (v.action != VERDICT_CONTINUE) executor_apply(p, v);
+    return v.action != VERDICT_SET_ASIDE;
+}
+
 static bool on_divergence(struct partition *p, const struct partition_fetch_result *result)
 {
     p->follow.reported_end = 0; /* The leader has rejected that offset. */
@@ -453,9 +470,7 @@ static bool on_divergence(struct partition *p, const struct partition_fetch_resu
         f.answer.offset = result->diverging_end < end ? result->diverging_end : end;
         f.log.compacted_below = partition_compacted_below(p);
     }
-    struct verdict v = decide(p, &f);
-    if (v.action != VERDICT_CONTINUE) executor_apply(p, v);
-    return v.action != VERDICT_SET_ASIDE;
+    return remove_diverged(p, &f);
 }
 
 static bool on_out_of_range(struct partition *p, const struct partition_fetch_result *result)
@@ -675,8 +690,7 @@ static bool on_copied_tail(struct partition *p, const struct partition_fetch_res
     f.answer.offset = copied_tail_offset(p);
     f.log.compacted_below = partition_compacted_below(p);
     f.log.is_mirror = true; /* Also if the mirror is deleted: the records may be committed. */
-    executor_apply(p, decide(p, &f));
-    return true;
+    return remove_diverged(p, &f);
 }
 
 bool partition_on_fetch_result(struct partition *p, const struct partition_fetch_result *result)

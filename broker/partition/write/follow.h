@@ -4,7 +4,10 @@
  * Compaction waits for all replicas before it removes a tombstone or a marker (replica/cleaned.h).
  * It has not waited for the old directory of a replica that a reassignment adds again, nor for a
  * restored copy, which ends below `removed_below`. Such a log is continued only while the leader
- * sends every offset. At the first one that compaction has removed, the log is copied again. */
+ * sends every offset. At the first one that compaction has removed, the log is copied again.
+ *
+ * A mirror's rewind can remove a follower's whole compacted log, while the leader keeps the records
+ * below the cut. That follower is first reported as lost, until it has left the ISR and the ELR. */
 #ifndef BROKER_PARTITION_WRITE_FOLLOW_H
 #define BROKER_PARTITION_WRITE_FOLLOW_H
 

@@ -228,6 +228,17 @@ Test(verdict, a_log_is_not_truncated_below_its_compacted_offset)
     EXPECT(START_AGAIN, COMPACTED_REWIND, 5, NONE, 0);
 }
 
+Test(verdict, an_eligible_replica_keeps_the_records_that_its_leader_keeps_in_a_rewind)
+{
+    diverging_at(15);
+    facts.log.compacted_below = 16;
+    facts.log.is_mirror = true;
+    (void)id_set_add(&state.isr, SELF);
+    EXPECT(WAIT, COMPACTED_REWIND, -1, NONE, 0);
+    facts.answer.log_start = 15;
+    EXPECT(START_AGAIN, COMPACTED_REWIND, 15, NONE, 0);
+}
+
 /* ---- Other responses ---- */
 
 Test(verdict, a_log_below_the_start_of_its_leader_is_kept_only_in_doubt)

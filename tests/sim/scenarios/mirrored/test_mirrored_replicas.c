@@ -239,9 +239,12 @@ Test(mirrored_replicas, a_rewind_ends_when_each_replica_has_deleted_what_the_lea
         cr_expect_eq(journal_start(replica(i)->journal), 20, "broker %u", i);
 }
 
+/* As after its own retention, broker 2 starts above the cut. */
 Test(mirrored_replicas, a_rewind_waits_for_a_follower_that_copies_its_log_again)
 {
-    copy_compacted();
+    copy(0, 20, 3);
+    settle_for(SETTLE_MS);
+    executor_raise_start((struct partition *)(uintptr_t)replica(2), 15, PROOF_REQUESTED);
     alter(MIRROR_REWIND, 0);
     sim_block(node(2), node(0), true);
     alter(MIRROR_REWIND_TO, 12);
@@ -252,6 +255,62 @@ Test(mirrored_replicas, a_rewind_waits_for_a_follower_that_copies_its_log_again)
     }
     cr_expect(id_set_has(&leader()->replica.isr, replica(2)->replica.options.self));
     cr_expect_eq(journal_written(replica(2)->journal), 12);
+}
+
+/* Broker 1 is away. The leader keeps the offsets 0 to 11, and dies when broker 2 has removed its
+ * compacted log. */
+static void expect_election_of_intact_log(bool is_in_elr)
+{
+    set_topic_key("min.insync.replicas", "2");
+    copy_compacted();
+    const struct partition *follower = replica(2);
+    sim_node_kill(node(1));
+    cluster_rig_run_ms(&rig, 4 * SETTLE_MS);
+    alter(MIRROR_REWIND, 0);
+    sim_block(node(2), node(0), true);
+    alter(MIRROR_REWIND_TO, 12);
+    const struct id_set *set = is_in_elr ? &leader()->replica.elr : &leader()->replica.isr;
+    for (int i = 0; !id_set_has(set, 3); i++) {
+        cr_assert_lt(i, 600);
+        cluster_rig_run_ms(&rig, 100);
+    }
+    sim_heal_all(rig.cluster.sim);
+    for (int i = 0; journal_assigned(follower->journal) == 21; i++) {
+        cr_assert_lt(i, 2000000);
+        cluster_rig_run_us(&rig, 10);
+    }
+    sim_node_kill(node(0));
+    cluster_rig_run_ms(&rig, 30000);
+    cr_assert_not(partition_leads(follower));
+
+    restart(0);
+    restart(1);
+    await_rewind();
+    expect_logs(0, 12, 3);
+}
+
+Test(mirrored_replicas, a_follower_leaves_the_isr_before_it_removes_its_log_in_a_rewind)
+{
+    expect_election_of_intact_log(false);
+}
+
+Test(mirrored_replicas, it_also_leaves_the_elr)
+{
+    expect_election_of_intact_log(true);
+}
+
+Test(mirrored_replicas, it_stays_if_the_leader_has_removed_its_log_too)
+{
+    copy_compacted();
+    alter(MIRROR_REWIND, 0);
+    sim_block(node(2), node(0), true);
+    alter(MIRROR_REWIND_TO, 0);
+    sim_heal_all(rig.cluster.sim);
+    for (int i = 0; partition_is_rewinding(leader()); i++) {
+        cr_assert_lt(i, 2000000);
+        cr_assert_eq(leader()->replica.isr.count, BROKER_COUNT);
+        cluster_rig_run_us(&rig, 10);
+    }
 }
 
 /* The logs have a gap, and 14 is committed. Broker 2 has a tail up to 20 that the next leader

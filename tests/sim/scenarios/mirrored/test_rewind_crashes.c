@@ -59,6 +59,7 @@ static void expect_no_loss(int64_t cut)
     restart(1);
     for (rig.leader = 0; !partition_leads(replica(rig.leader)); rig.leader++)
         cr_assert_lt(rig.leader + 1, BROKER_COUNT);
+    rig.client.conns[rig.leader].retry_ms = 0; /* Without turns, the client's clock stands still. */
     await_rewind();
     copy(cut, 30, 5);
     settle_for(4 * SETTLE_MS);
@@ -75,6 +76,7 @@ Test(rewind_crashes, a_crash_between_a_cut_and_its_checkpoint_is_no_loss)
 
 Test(rewind_crashes, nor_is_one_after_the_reset_of_a_compacted_log)
 {
+    set_topic_key("min.insync.replicas", "3"); /* The rewind does not end without broker 2. */
     copy_compacted();
     crash_in_rewind(12, 0);
     expect_no_loss(12);
