@@ -337,6 +337,7 @@ static bool starts_later(struct standby *s, const struct meta_topic *t)
 
         const struct partition *here = leader_of(s->own, t->name, i);
         if (here == NULL || partition_log_start(here) <= partition_log_start(there)) continue;
+        if (!ledger_follows(t->name)) continue;
         what.to = partition_log_start(here);
         if (ledger_may_start_at(ledger_log(&s->own->cluster, t->id, t->name, (int32_t)i), what.to))
             return exception_use(EXCEPTION_bucket_rewind, what);

@@ -75,6 +75,7 @@ int64_t tier_history_untiered_end(const struct tier_history *t, uint32_t part)
 {
     const struct history *h = t->history;
     const struct topic_info *topic = &h->topics[h->parts[part].topic];
+    if (!ledger_follows(topic->name)) return 0;
     return ledger_untiered_end(
         ledger_log(h->cluster, topic->id, topic->name, h->parts[part].number));
 }
