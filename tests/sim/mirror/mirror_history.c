@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "broker/partition/steps/tier.h"
+#include "broker/state/state.h"
 #include "common/base/check.h"
 #include "common/base/min_max.h"
 #include "proto/records/txn_marker.h"
@@ -11,6 +12,7 @@
 #include "tests/sim/oracles/exceptions.h"
 
 #define SHORT_RETENTION_MS 60000 /* Markers can disappear during a run. */
+#define STOP_MAX_US 30000000     /* A request to stop a topic may take effect this late. */
 
 /* ---- Batches. ---- */
 
@@ -475,6 +477,47 @@ static bool lacks_link_and_batch(const struct mirror_history *m, const struct me
     return false;
 }
 
+/* Returns whether most brokers that `lister` lists lack the topic, or a partition of the copy. */
+static bool do_most_deny(const struct cluster *source, const struct shard *lister,
+                         const struct meta_topic *copy)
+{
+    uint32_t listed = 0, denying = 0;
+    for (uint32_t i = 0; i < source->options.broker_count; i++) {
+        const struct meta_broker *b = meta_broker_find(&lister->image, (int32_t)i + 1);
+        const struct shard *s = source->brokers[i].broker.shards[0];
+        if (b == NULL || b->fenced) continue;
+
+        listed++;
+        if (s == NULL || s->image.index == 0) continue;
+        const struct meta_topic *t = meta_topic_by_name(&s->image, slice_of_text(copy->name));
+        denying += t == NULL || t->partition_count < copy->partition_count;
+    }
+    return 2 * denying > listed;
+}
+
+void mirror_history_old_source(struct mirror_history *m)
+{
+    const struct cluster *source = m->source->cluster;
+    const struct meta_topic *t = m->own->committed_image.topics_by_name;
+    for (; t != NULL; t = t->by_name.next) {
+        struct topic_info *own = history_topic(m->own->history, t->id);
+        if (own == NULL || !meta_topic_is_mirrored(t)) continue;
+
+        for (uint32_t i = 0; i < source->options.broker_count; i++) {
+            const struct shard *s = source->brokers[i].broker.shards[0];
+            if (s != NULL && do_most_deny(source, s, t)) own->denied_us = sim_now_us(source->sim);
+        }
+    }
+}
+
+static bool was_denied(const struct mirror_history *m, const struct meta_topic *t)
+{
+    const struct cluster *c = m->own->cluster;
+    uint64_t denied_us = history_topic(m->own->history, t->id)->denied_us;
+    return denied_us > 0 && sim_now_us(c->sim) < denied_us + STOP_MAX_US &&
+           exception_use(EXCEPTION_outdated_source, (struct excused){c, t->name, .number = -1});
+}
+
 static bool is_stop_true(const struct mirror_history *m, const struct meta_topic *t,
                          const struct topic_info *source)
 {
@@ -483,7 +526,8 @@ static bool is_stop_true(const struct mirror_history *m, const struct meta_topic
     case MIRROR_STOP_DELETED:
     case MIRROR_STOP_RECREATED:
         return source->was_restorable ||
-               meta_topic_by_id(&m->source->committed_image, source->id) == NULL;
+               meta_topic_by_id(&m->source->committed_image, source->id) == NULL ||
+               was_denied(m, t);
     case MIRROR_STOP_TRUNCATED:
         return (topic_is_unclean(t->name) && m->source->mirror->unclean_elections > 0) ||
                starts_past_source(m, t, source) || keeps_log_before_gap(m, t, source) ||

@@ -25,6 +25,10 @@ void mirror_history_decision(struct mirror_history *m);
  * such a run uses no name twice. */
 struct uuid mirror_history_source_id(const struct mirror_history *m, const struct meta_topic *t);
 
+/* Call it twice a second while the source cannot say that its metadata are unconfirmed. Notes the
+ * mirrored topics of which most of its brokers know too little. */
+void mirror_history_old_source(struct mirror_history *m);
+
 /* `m` may be NULL in the next five. */
 
 /* Replica `who` has this batch below its high watermark. Call it before history_committed(). */

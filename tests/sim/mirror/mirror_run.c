@@ -604,6 +604,7 @@ static void check_copies(void *mirror_run)
     if (m->source.run->cluster.is_past_guarantees) return;
 
     deleted_keys_check(&m->copying->history);
+    if (m->is_source_old) mirror_history_old_source(&m->copying->history);
     sim_at(m->sim, sim_now_us(m->sim) + CHECK_PAUSE_US, check_copies, m);
 }
 

@@ -42,6 +42,10 @@
       "The metadata have forgotten the history that a mirror's link names, and the last copied " \
       "batch is deleted, compacted or lost. Nothing proves the copy, so the topic stops.", \
       "With a rewind.") \
+    X(outdated_source, "[stopped]", \
+      "Most brokers that a broker of an old source lists have outdated metadata, and lack a " \
+      "mirrored topic or one of its partitions. The topic stops as deleted or created again.", \
+      "30 s after they have the metadata, or the source is upgraded.") \
     X(unwritten_fork, "[watermark]", \
       "A replica could not write a fork to its disk, and has restarted with later records. That " \
       "replica, or the others if it is elected, move the records that they cannot prove to the " \
