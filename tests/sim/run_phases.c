@@ -302,7 +302,7 @@ static bool has_small_responses(const struct run *r)
 }
 
 /* A block in the bucket may have a single batch, so a reader may need a request for each. */
-static uint64_t reading_max_ms(const struct run *r)
+uint64_t run_reading_max_ms(const struct run *r)
 {
     if (r->tier_client == NULL) return DRAIN_MAX_MS;
 
@@ -319,7 +319,7 @@ static uint64_t reading_max_ms(const struct run *r)
 
 static bool drain(struct run *r)
 {
-    uint64_t max_ms = reading_max_ms(r);
+    uint64_t max_ms = run_reading_max_ms(r);
     /* A share fetch also waits for the state of the last one, and the backlog grows with the length
      * of the run. */
     if (r->share_admin != NULL && has_small_responses(r))
@@ -336,7 +336,7 @@ static bool is_restored(struct run *r)
 static bool settle_tiers(struct run *r)
 {
     if (r->tier_client == NULL) return true;
-    if (!run_until(r, is_restored, reading_max_ms(r), "[restored] the restore")) return false;
+    if (!run_until(r, is_restored, run_reading_max_ms(r), "[restored] the restore")) return false;
 
     if (r->cluster.options.tier.elects_unclean) {
         if (!tier_phases_elect_unclean(&r->nemesis, r->tier_client, r->producers,

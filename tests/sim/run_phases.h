@@ -27,6 +27,8 @@ bool run_await_health(struct run *r);
 bool run_await_repairs(struct run *r); /* For run_is_repaired(). */
 /* Returns what that would wait for now, or NULL. */
 const char *run_find_unhealthy(struct run *r);
+/* Returns the time that a consumer may need for all records. */
+uint64_t run_reading_max_ms(const struct run *r);
 
 /* The other clients of a target, after its promotion. The second call needs run_has_settings(). */
 void run_open_writers(struct run *r);

@@ -72,22 +72,39 @@ static void set_quiet(struct client *c, bool is_quiet)
     if (sim_node_state(c->node) == SIM_RUNNING) sim_node_wake(c->node);
 }
 
-/* Repeats a step until it succeeds. `what` begins with the name of the oracle. */
-static bool achieve(struct mirror_run *m, bool (*step)(struct mirror_run *), const char *what)
+/* Repeats a step until it succeeds. `what` begins with the name of the oracle. It may take
+ * `max_ms`, but only STEP_MAX_MS with the same m->why. */
+static bool achieve_within(struct mirror_run *m, bool (*step)(struct mirror_run *), uint64_t max_ms,
+                           const char *what)
 {
     bool had_faults = m->has_faults;
-    uint64_t begin_us = sim_now_us(m->sim);
+    uint64_t begin_us = sim_now_us(m->sim), changed_ms = 0;
+    char last[sizeof m->why] = "";
     while (m->why[0] = '\0', !step(m)) {
         uint64_t passed_ms = (sim_now_us(m->sim) - begin_us) / 1000;
+        if (strcmp(last, m->why) != 0) changed_ms = passed_ms;
+        memcpy(last, m->why, sizeof last);
         if (passed_ms > PATIENCE_MS && m->has_faults) set_faults(m, false);
-        if (passed_ms > STEP_MAX_MS) {
-            sim_violation(m->sim, "%s took more than %u ms: %s", what, STEP_MAX_MS,
+        if (passed_ms > max_ms || passed_ms > changed_ms + STEP_MAX_MS) {
+            sim_violation(m->sim, "%s took more than %" PRIu64 " ms: %s", what, passed_ms,
                           m->why[0] != '\0' ? m->why : operator_cause(m->copying->operator_client));
         }
         if (!sim_run_for_ms(m->sim, STEP_MS)) return false;
     }
     if (had_faults && !m->has_faults) set_faults(m, true);
     return sim_violated(m->sim) == NULL;
+}
+
+static bool achieve(struct mirror_run *m, bool (*step)(struct mirror_run *), const char *what)
+{
+    return achieve_within(m, step, STEP_MAX_MS, what);
+}
+
+/* The step waits until the logs of `side` are read, and m->why has the position. */
+static bool await_reading(struct mirror_run *m, const struct side *side,
+                          bool (*step)(struct mirror_run *), const char *what)
+{
+    return achieve_within(m, step, run_reading_max_ms(side->run), what);
 }
 
 /* ---- Steps and conditions. ---- */
@@ -382,7 +399,7 @@ static bool settle(struct mirror_run *m)
     for (size_t i = 0; i < 3; i++) set_quiet(admins[i], true);
     m->since_us = sim_now_us(m->sim);
     if (!run_await_health(m->source.run) || !run_await_health(m->target.run)) return false;
-    if (!achieve(m, has_caught_up, "[liveness] catching up")) return false;
+    if (!await_reading(m, m->copied, has_caught_up, "[liveness] catching up")) return false;
 
     set_quiet(m->source.offsets, false);
     for (size_t i = 0; i < 3; i++) set_quiet(admins[i], false);
@@ -571,12 +588,13 @@ static void check_rewound(struct mirror_run *m)
 {
     struct run *r = m->copying->run;
     m->since_us = sim_now_us(m->sim);
-    if (!achieve(m, is_equal, "[liveness] copying after the rewind") || !run_await_repairs(r))
+    if (!await_reading(m, m->copied, is_equal, "[liveness] copying after the rewind") ||
+        !run_await_repairs(r))
         return;
 
     m->late_consumer = consumer_open(&r->cluster, &r->oracles.txns, r->consumer_count);
     m->late_consumer->is_slow = true;
-    if (!achieve(m, has_read_all, "[liveness] reading after the rewind")) return;
+    if (!await_reading(m, m->copying, has_read_all, "[liveness] reading after the rewind")) return;
     final_check(&r->cluster, &r->history, &r->oracles, &r->nemesis);
 }
 
