@@ -3,7 +3,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "broker/partition/storage/recorded_history.h"
 #include "common/base/check.h"
+#include "proto/meta/meta_history.h"
 
 void loss_set_expected_end(struct partition *p, bool is_complete, bool truncates_corruption)
 {
@@ -75,11 +77,34 @@ static int64_t rewind_cut(const struct partition *p)
                                      p->key.partition);
 }
 
+/* A mirror's rewind can end without a replica that the metadata do not count on. */
+static bool may_have_missed_cut(const struct partition *p)
+{
+    if (state_of(p) == NULL || is_counted_on(p)) return false;
+    return meta_topic_by_id(p->host->image, p->key.topic_id)->mirror != NULL;
+}
+
+/* Returns the lowest cut that the open log has yet to follow; negative: none. A log records the
+ * history of a cut only after its checkpoint. */
+static int64_t unfinished_cut(const struct partition *p)
+{
+    int64_t cut = rewind_cut(p);
+    if (cut >= 0 || !may_have_missed_cut(p)) return cut;
+
+    const struct meta_partition *state = state_of(p);
+    const struct histories all = meta_histories(state);
+    const struct histories log =
+        meta_log_histories(state, recorded_history_of(p), epochs_last(journal_epochs(p->journal)));
+    cut = history_missed_cut(&all, &log);
+    return cut == INT64_MAX ? -1 : cut;
+}
+
 bool loss_needs_segment(const struct partition *p)
 {
     const struct partition_checkpoint *stored = &p->checkpoint.stored;
     /* The reset of a rewind leaves an empty segment. */
-    bool may_be_reset = rewind_cut(p) >= 0 && state_of(p)->replicas.count > 1;
+    bool may_be_cut = rewind_cut(p) >= 0 || may_have_missed_cut(p);
+    bool may_be_reset = may_be_cut && state_of(p)->replicas.count > 1;
     bool may_be_empty = stored->watermark <= stored->log_start || may_be_reset;
     return may_be_empty && p->host->log_dirs->dirs[p->dir].is_complete && is_from_earlier_run(p);
 }
@@ -105,7 +130,7 @@ void loss_on_prepared(struct partition *p, const struct prepare_job *prepare)
 /* A mirror's rewind cuts or resets the log before it updates the checkpoint. */
 static bool may_be_rewound(const struct partition *p, int64_t end)
 {
-    int64_t cut = rewind_cut(p);
+    int64_t cut = unfinished_cut(p);
     if (cut < 0) return false;
     if (end > cut) return true;
 

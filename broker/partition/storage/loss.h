@@ -15,7 +15,8 @@
  * Until then the replica has no role, and the checkpoint files keep the old watermark, so that
  * another start finds the loss again. A truncation that a leader has caused is not mistaken for a
  * loss: the checkpoint files are updated before the log grows again. Nor are unsynced records that
- * were lost in a power failure, or the records that a mirror's rewind has just removed.
+ * were lost in a power failure, or the records that a mirror's rewind has just removed. That
+ * rewind may have ended without this replica; its recorded history then lacks the cut.
  *
  * A directory that is missing or has no segment is a loss whatever the checkpoint says, unless the
  * partition is newer than the index that the previous run has stored (log_dirs/last_run.h). That

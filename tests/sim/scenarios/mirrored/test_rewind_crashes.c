@@ -76,7 +76,14 @@ Test(rewind_crashes, a_crash_between_a_cut_and_its_checkpoint_is_no_loss)
 
 Test(rewind_crashes, nor_is_one_after_the_reset_of_a_compacted_log)
 {
-    set_topic_key("min.insync.replicas", "3"); /* The rewind does not end without broker 2. */
+    copy_compacted();
+    crash_in_rewind(12, 0);
+    expect_no_loss(12);
+}
+
+Test(rewind_crashes, nor_if_the_rewind_waits_for_that_replica)
+{
+    set_topic_key("min.insync.replicas", "3");
     copy_compacted();
     crash_in_rewind(12, 0);
     expect_no_loss(12);
@@ -96,6 +103,14 @@ Test(rewind_crashes, a_log_that_has_no_segment_in_a_rewind_is_a_loss)
 {
     copy(0, 20, 3);
     crash_in_rewind(12, 12);
+    sim_files_remove(node(2), CLUSTER_LOG_DIR "/data-0/00000000000000000000.log");
+    cr_expect(finds_loss_at_start());
+}
+
+Test(rewind_crashes, also_if_the_rewind_has_ended_without_it)
+{
+    copy_compacted();
+    crash_in_rewind(12, 0);
     sim_files_remove(node(2), CLUSTER_LOG_DIR "/data-0/00000000000000000000.log");
     cr_expect(finds_loss_at_start());
 }
