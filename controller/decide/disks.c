@@ -160,7 +160,7 @@ enum finding {
 static const char *const FINDING_TEXTS[FOUND_COUNT] = {
     [FOUND_CORRUPT] = "lost (corrupt batch)",
     [FOUND_HOLES] = "lacking offsets (a log repair)",
-    [FOUND_LOST] = "lost (offline log directory or missing records)",
+    [FOUND_LOST] = "lost (offline log directory, missing records or a mirror's rewind)",
     [FOUND_STALLED] = "stalled (the disk hangs or has no space)",
     [FOUND_HEALTHY] = "healthy again",
     [FOUND_FULL] = "handing over from a full disk"};

@@ -299,6 +299,63 @@ Test(mirrored_replicas, it_also_leaves_the_elr)
     expect_election_of_intact_log(true);
 }
 
+Test(mirrored_replicas, the_rewind_ends_if_both_followers_leave_and_all_replicas_are_required)
+{
+    set_topic_key("min.insync.replicas", "3");
+    copy_compacted();
+    journal_roll(replica(1)->journal);
+    settle_for(3 * SETTLE_MS);
+    alter(MIRROR_REWIND, 0);
+    sim_block(node(1), node(0), true);
+    sim_block(node(2), node(0), true);
+    alter(MIRROR_REWIND_TO, 12);
+    sim_heal_all(rig.cluster.sim);
+    await_rewind();
+    expect_logs(0, 12, 3);
+    for (uint32_t i = 1; i < BROKER_COUNT; i++)
+        cr_expect_eq(journal_cleaned(replica(i)->journal), 0);
+    const struct meta_image *image = controller_image(cluster_active(&rig.cluster));
+    const struct meta_partition *state = meta_partition_find(image, rig.topic_id, 0);
+    cr_expect_null(state->losses);
+    cr_expect_eq(state->offline.count + state->last_known_elr.count, 0);
+}
+
+/* Broker 1 is away. The report of broker 2 arrives after its election, so the partition waits
+ * for broker 0. */
+Test(mirrored_replicas, a_late_report_of_a_leaving_follower_is_no_loss)
+{
+    struct sim_node *controller = rig.cluster.controllers[0].node;
+    set_topic_key("min.insync.replicas", "1");
+    copy_compacted();
+    sim_node_kill(node(1));
+    cluster_rig_run_ms(&rig, 4 * SETTLE_MS);
+    alter(MIRROR_REWIND, 0);
+    sim_block(node(2), node(0), true);
+    alter(MIRROR_REWIND_TO, 12);
+    sim_heal_all(rig.cluster.sim);
+    const struct partition *follower = replica(2);
+    for (int i = 0; !follower->follow.is_leaving; i++) {
+        cr_assert_lt(i, 2000000);
+        cluster_rig_run_us(&rig, 1);
+    }
+    sim_block(node(2), controller, true);
+    cluster_rig_run_ms(&rig, 5);
+    sim_node_kill(node(0));
+    cluster_rig_run_ms(&rig, 10);
+    const struct meta_image *image = controller_image(cluster_active(&rig.cluster));
+    cr_assert_eq(meta_partition_find(image, rig.topic_id, 0)->leader, 3);
+
+    sim_heal_all(rig.cluster.sim);
+    cluster_rig_run_ms(&rig, 30000);
+    restart(0);
+    restart(1);
+    cr_assert(partition_leads(leader()));
+    await_rewind();
+    expect_logs(0, 12, 3);
+    const struct known_losses *losses = meta_partition_find(image, rig.topic_id, 0)->losses;
+    cr_expect_eq(known_losses_state(losses), LOSS_STATE_NONE);
+}
+
 Test(mirrored_replicas, it_stays_if_the_leader_has_removed_its_log_too)
 {
     copy_compacted();
