@@ -486,7 +486,7 @@ static void dump_epochs(struct log_dump *d, const char *path, const char *direct
     for (uint32_t i = 0; d->prints_batches && i < e.count; i++) {
         printf("epoch: %d startOffset: %" PRId64 "\n", e.items[i].epoch, e.items[i].start_offset);
     }
-    printf("%s: %u epochs\n", path, e.count);
+    if (!d->is_silent) printf("%s: %u epochs\n", path, e.count);
     epochs_close(&e);
 }
 

@@ -16,7 +16,7 @@ struct log_dump {
     bool prints_batches;   /* Print a line for each batch, index entry and producer. */
     bool prints_records;   /* Also print the records. */
     bool prints_json;      /* Print only the records, as JSON, and the errors on standard error. */
-    bool is_silent;        /* Print nothing about an index or a snapshot. */
+    bool is_silent;        /* Print nothing about a file other than a segment. */
     uint64_t error_count;  /* The number of errors. Each is printed with its position. */
     struct log_span *logs; /* The log segments of the current directory, by base offset. */
     size_t log_count;

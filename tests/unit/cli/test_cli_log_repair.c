@@ -1,4 +1,5 @@
 #include <criterion/criterion.h>
+#include <criterion/redirect.h>
 #include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -101,4 +102,22 @@ Test(cli_log_repair, a_dry_run_reports_an_invalid_index_and_keeps_it)
     put(FIRST ".index", zeros, 3);
     cr_assert_eq(log_repair("t-0", false), 1);
     cr_assert_eq(access(FIRST ".index", F_OK), 0);
+}
+
+Test(cli_log_repair, prints_one_line_for_an_intact_log)
+{
+    put_segment(SECOND ".log", 10);
+    put("t-0/leader-epoch-checkpoint", "0\n1\n0 0\n", 8);
+    cr_redirect_stdout();
+    cr_assert_eq(log_repair("t-0", false), 0);
+    cr_assert_eq(fflush(stdout), 0);
+    cr_assert_stdout_eq_str("t-0: no errors found; nothing to do\n");
+}
+
+Test(cli_log_repair, keeps_epochs_below_the_first_segment)
+{
+    cr_assert_eq(unlink(FIRST ".log"), 0);
+    put("t-0/leader-epoch-checkpoint", "0\n1\n0 0\n", 8);
+    cr_assert_eq(log_repair("t-0", true), 0);
+    cr_assert_eq(access("t-0/leader-epoch-checkpoint", F_OK), 0);
 }
