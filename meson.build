@@ -28,9 +28,12 @@ if not get_option('tests')
 endif
 subdir('tests')
 
-sim = executable('sim', sim_sources, include_directories: root, dependencies: [sim_command, literal_streams],
-  link_with: [schedule_text, sim_world, raft_sim, raft, broker, replica, journal, controller, controller_replay, meta, proto,
-    security, common])
+sim_libraries = [schedule_text, sim_world, raft_sim, raft, broker, replica, journal, controller, controller_replay, meta, proto,
+  security, common]
+sim = executable('sim', 'tests/sim/main.c', sim_sources, include_directories: root, dependencies: [sim_command, literal_streams],
+  link_with: sim_libraries)
+test('mirror_history', executable('test_mirror_history', 'tests/sim/mirror/test_mirror_history.c', objects: sim.extract_objects(sim_sources),
+  include_directories: root, c_args: unit_args, dependencies: [criterion, sim_command, literal_streams], link_with: sim_libraries))
 
 # Required seeds, stored schedules, dense runs, determinism, and canaries.
 # The short run of scripts/test leaves out the suite `many`.

@@ -39,7 +39,7 @@ sim_sources = files('clients/admin.c', 'clients/admin_moves.c', 'clients/admin_q
   'cluster/cluster.c', 'cluster/cluster_options.c', 'clients/consumer.c', 'cluster/decision_log.c', 'faults/disk_faults.c', 'cluster/disk_log.c',
   'failure_report.c', 'oracles/final_check.c', 'oracles/full_disk.c', 'oracles/group_history.c', 'clients/group_payload.c',
   'clients/group_requests.c', 'clients/groups_consumer.c', 'clients/groups_member.c', 'oracles/handovers.c', 'cluster/history.c',
-  'oracles/idle_partitions.c', 'oracles/leases.c', 'oracles/clean_stops.c', 'main.c', 'faults/nemesis.c', 'oracles/oracles.c', 'oracles/oracles_meta.c', 'clients/producer.c', 'cluster/replica_scan.c',
+  'oracles/idle_partitions.c', 'oracles/leases.c', 'oracles/clean_stops.c', 'faults/nemesis.c', 'oracles/oracles.c', 'oracles/oracles_meta.c', 'clients/producer.c', 'cluster/replica_scan.c',
   'oracles/rings.c', 'run.c', 'run_conditions.c', 'run_phases.c', 'oracles/compaction_check.c', 'clients/txn_errors.c', 'clients/txn_filter.c', 'oracles/txn_history.c',
   'clients/txn_observer.c', 'clients/txn_producer.c', 'clients/txn_requests.c', 'clients/txn_writes.c',
   'schedule/client_steps.c', 'schedule/dense.c', 'schedule/fault_steps.c', 'schedule/options.c', 'schedule/player.c',

@@ -158,7 +158,10 @@ static void maybe_pass_gap(struct mirror_history *m, uint32_t part, int64_t to, 
     int64_t deleted = m->source->history->parts[log->copy.source_part].delete_before;
     if (log->is_compacted) return;
     if (to <= higher(log->committed_end, log->copy.start) || to > deleted) return;
-    if (!mirror_history_keeps_start(topic_of(m, part), log->number, own_start(log))) return;
+    /* It may have kept its records when it appended the batch, and no longer at the commit. */
+    if (to > log->copy.retained_end &&
+        !mirror_history_keeps_start(topic_of(m, part), log->number, own_start(log)))
+        return;
 
     check_gap(m, part, to, who);
     log->copy.kept_gap_start = higher(log->committed_end, log->copy.start);
