@@ -7,6 +7,7 @@
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/storage/source_start.h"
 #include "proto/config/topic_configs.h"
+#include "tests/sim/clients/clients.h"
 #include "tests/sim/tiered/bucket_check.h"
 #include "tests/sim/tiered/tier_client.h"
 
@@ -14,6 +15,8 @@
 #define ELECTION_MAX_MS 60000u
 #define ISOLATION_MS 7000u /* Until it is fenced, so that its last proposals do not count. */
 #define QUIET_MS 8000u
+#define IDLE_MAX_MS 150000u /* The delivery timeout, and a request timeout for each queued batch. \
+                             */
 #define STEP_MS 250u
 #define FOREVER_US (3600ull * 1000 * 1000)
 
@@ -27,6 +30,8 @@ static bool uploads(const struct partition *p)
 
 struct election {
     struct oracles *o;
+    struct client *const *producers;
+    uint32_t producer_count;
     uint32_t part;
     int32_t id;       /* The broker that is elected. */
     int64_t left_end; /* The committed log ended here when it stopped. */
@@ -54,6 +59,15 @@ static bool is_left_behind(void *election)
            !id_set_has(&state->isr, e->id) && !id_set_has(&state->elr, e->id);
 }
 
+static bool are_producers_idle(void *election)
+{
+    const struct election *e = election;
+    for (uint32_t i = 0; i < e->producer_count; i++) {
+        if (!producer_is_idle(e->producers[i])) return false;
+    }
+    return true;
+}
+
 static bool is_uploaded(void *election)
 {
     const struct election *e = election;
@@ -68,14 +82,19 @@ static bool is_elected(void *election)
     return oracles_partition(e->o, e->part)->leader == e->id;
 }
 
-static bool await(struct election *e, bool (*is_done)(void *election), const char *what)
+static bool await_for(struct election *e, bool (*is_done)(void *election), uint32_t max_ms,
+                      const char *what)
 {
     struct sim *sim = e->o->cluster->sim;
-    if (sim_run_while_not(sim, is_done, e, sim_now_us(sim) + ELECTION_MAX_MS * 1000ull))
-        return true;
+    if (sim_run_while_not(sim, is_done, e, sim_now_us(sim) + max_ms * 1000ull)) return true;
     sim_violation(sim, "[liveness] %s %s within %u ms", history_part_name(e->o->history, e->part),
-                  what, ELECTION_MAX_MS);
+                  what, max_ms);
     return false;
+}
+
+static bool await(struct election *e, bool (*is_done)(void *election), const char *what)
+{
+    return await_for(e, is_done, ELECTION_MAX_MS, what);
 }
 
 static void set_quiet(struct client *const *producers, uint32_t count, bool is_quiet)
@@ -104,7 +123,7 @@ static bool elect(struct nemesis *n, struct client *tier_client, struct client *
                   uint32_t producer_count)
 {
     struct oracles *o = n->oracles;
-    struct election e = {.o = o};
+    struct election e = {.o = o, .producers = producers, .producer_count = producer_count};
     while (e.part < o->history->part_count && !is_suitable(o, e.part)) e.part++;
     if (e.part == o->history->part_count) return true;
 
@@ -115,9 +134,11 @@ static bool elect(struct nemesis *n, struct client *tier_client, struct client *
     set_quiet(producers, producer_count, false);
     if (!stop_candidate(n, &e)) return false;
     set_quiet(producers, producer_count, true);
+    if (!sim_run_for_ms(n->cluster->sim, QUIET_MS)) return false;
     /* The new leader cannot recognize a retry of a batch that it has never had. */
-    if (!sim_run_for_ms(n->cluster->sim, QUIET_MS) || !await(&e, is_uploaded, "is not uploaded"))
+    if (!await_for(&e, are_producers_idle, IDLE_MAX_MS, "waits in vain for idle producers"))
         return false;
+    if (!await(&e, is_uploaded, "is not uploaded")) return false;
 
     for (uint32_t i = 0; i < replicas.count; i++) {
         struct cluster_node *other = &n->cluster->brokers[replicas.ids[i] - 1];
