@@ -333,6 +333,7 @@ static void flush_conn(struct shard *s, struct conn *c)
         conn_pause(s, c, CONN_PAUSE_QUEUED);
     }
     if (!is_pipeline_full(s, c)) conn_resume(s, c, CONN_PAUSE_IN_FLIGHT);
+    if (c->in_flight == 0) conn_resume(s, c, CONN_PAUSE_MEMORY);
 }
 
 static void finish(struct shard *s, struct request *r)
@@ -732,13 +733,14 @@ bool requests_start_local(struct shard *s, handler_finder *finder)
 }
 
 /* Followers are never paused for memory: pending requests may wait for their fetches. Nor are
- * connections that log in, which may be followers. */
+ * connections that log in, which may be followers. A client is paused only while it has a pending
+ * request: those of others may wait for its next one, as a JoinGroup does. */
 static void maybe_pause_for_memory(struct shard *s, uint64_t conn)
 {
     if (s->frame_bytes <= shard_frame_bytes_max(s)) return;
     struct conn *c = conn_find(s, conn);
     bool is_client = c != NULL && c->replica_id < 0 && c->principal != NULL;
-    if (is_client) conn_pause(s, c, CONN_PAUSE_MEMORY);
+    if (is_client && c->in_flight > 0) conn_pause(s, c, CONN_PAUSE_MEMORY);
 }
 
 void request_on_frame(struct shard *s, uint64_t conn, struct buf *frame, handler_finder *finder)

@@ -7,6 +7,7 @@
 #include "proto/msg/groups/consumer_group_describe.h"
 #include "proto/msg/groups/consumer_group_heartbeat.h"
 #include "proto/msg/groups/delete_groups.h"
+#include "proto/msg/groups/heartbeat.h"
 #include "proto/msg/groups/join_group.h"
 #include "proto/msg/groups/list_groups.h"
 #include "proto/msg/groups/offset_commit.h"
@@ -447,4 +448,35 @@ Test(large_groups, a_group_that_exceeds_a_classic_record_is_not_downgraded)
     expect_beats(CONSUMER, 1, 1, KAFKA_NONE);
     reload();
     cr_assert_eq(describe()->members.count, 4);
+}
+
+/* ---- The memory of requests ---- */
+
+Test(large_groups, a_waiting_join_does_not_pause_the_member_that_it_waits_for)
+{
+    struct join_group_request_protocol protocol = {TEXT("range"), TEXT("metadata")};
+    struct join_group_request q = {.group_id = GROUP,
+                                   .session_timeout_ms = 6000,
+                                   .rebalance_timeout_ms = 6000,
+                                   .member_id = TEXT(""),
+                                   .protocol_type = TEXT("other"),
+                                   .protocols = {&protocol, 1}};
+    const struct join_group_response *a = ask(KAFKA_API_JOIN_GROUP, 3, &q);
+    cr_assert_eq(a->error_code, KAFKA_NONE);
+    char id[128];
+    snprintf(id, sizeof id, "%.*s", (int)a->member_id.size, (const char *)a->member_id.data);
+    struct heartbeat_request beat = {
+        .group_id = GROUP, .generation_id = a->generation_id, .member_id = TEXT(id)};
+
+    rig.options.queued_request_max_bytes = 1;
+    uint64_t first = rig_dial(&rig);
+    (void)rig_send(&rig, KAFKA_API_JOIN_GROUP, 3, &q);
+    rig_run_ms(&rig, 100);
+    rig.client.conn = first;
+    const struct heartbeat_response *b = ask(KAFKA_API_HEARTBEAT, 2, &beat);
+    cr_assert_eq(b->error_code, KAFKA_REBALANCE_IN_PROGRESS);
+    q.member_id = TEXT(id);
+    a = ask(KAFKA_API_JOIN_GROUP, 3, &q);
+    cr_assert_eq(a->error_code, KAFKA_NONE, "%s", kafka_error_name(a->error_code));
+    cr_expect_eq(a->members.count, 2);
 }
