@@ -144,7 +144,7 @@ test('missing_topics', executable('test_missing_topics', 'scenarios/mirrored/tes
 test('mirrored_logs', executable('test_mirrored_logs', 'scenarios/mirrored/test_mirrored_leader.c',
   'scenarios/mirrored/test_mirrored_replicas.c', 'scenarios/mirrored/source_batches.c', 'scenarios/broker_rig.c',
   'scenarios/mirrored/test_rewind_crashes.c', 'scenarios/mirrored/test_deleted_transactions.c', 'scenarios/mirrored/test_missed_elections.c',
-  'scenarios/mirrored/test_follower_tails.c', 'scenarios/mirrored/test_mirrored_offsets.c',
+  'scenarios/mirrored/test_follower_tails.c', 'scenarios/mirrored/test_mirrored_offsets.c', 'oracles/unclean_elections.c',
   'scenarios/mirrored/test_second_pass.c', 'scenarios/mirrored/test_source_start.c', 'scenarios/uploads/upload_rig.c',
   include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [cluster_rig, sim_world, raft, broker, replica, journal, controller, meta, proto, security, common]), env: no_fill, timeout: 120)

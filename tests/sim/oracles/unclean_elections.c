@@ -61,11 +61,25 @@ static const struct leaderless *find(const struct unclean_watch *w, struct uuid 
 
 /* ---- [unclean] ---- */
 
+/* A follower records a rewind only at a response of the leader. Its cut comes first. */
+static struct histories followed_histories(const struct partition *p)
+{
+    const struct meta_partition *state =
+        meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
+    const struct histories *recorded = recorded_history_of(p);
+    if (state != NULL) {
+        const struct histories all = meta_histories(state);
+        const struct histories own = meta_log_histories(state, recorded, partition_last_epoch(p));
+        if (journal_written(p->journal) == history_missed_cut(&all, &own)) return all;
+    }
+    return recorded != NULL ? *recorded : (struct histories){0};
+}
+
 bool log_is_given_up(const struct partition *log, const struct partition *rewound)
 {
-    const struct histories *own = recorded_history_of(log), *h = recorded_history_of(rewound);
-    for (uint32_t i = h != NULL && partition_is_mirrored(rewound) ? h->count : 0; i-- > 0;) {
-        const struct log_history *x = &h->list[i];
+    const struct histories *own = recorded_history_of(log), h = followed_histories(rewound);
+    for (uint32_t i = partition_is_mirrored(rewound) ? h.count : 0; i-- > 0;) {
+        const struct log_history *x = &h.list[i];
         if (x->id == 0 || (x->cause != HISTORY_REWIND && x->cause != HISTORY_RECOPY)) continue;
         if (journal_written(rewound->journal) < x->fork_offset) continue;
         for (uint32_t j = 0; own != NULL && j < own->count; j++) {

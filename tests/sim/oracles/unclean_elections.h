@@ -44,7 +44,7 @@ struct partition;
 bool log_continues(const struct partition *longer, const struct partition *shorter);
 
 /* Returns whether a log has missed a mirror's rewind and ends above the cut, while `rewound` has
- * followed that rewind and reaches the cut. */
+ * followed that rewind and reaches the cut. If it ends at the cut, it need not have recorded it. */
 bool log_is_given_up(const struct partition *log, const struct partition *rewound);
 
 /* After each turn of a controller. */

@@ -3,6 +3,8 @@
 
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/storage/executor.h"
+#include "broker/partition/storage/recorded_history.h"
+#include "tests/sim/oracles/unclean_elections.h"
 #include "tests/sim/scenarios/mirrored/three_replicas.h"
 #include "tests/sim/world/sim_files.h"
 
@@ -172,4 +174,31 @@ Test(rewind_crashes, a_crash_of_a_follower_brings_back_no_uncompared_record)
 Test(rewind_crashes, nor_does_one_of_the_leader)
 {
     expect_start_after_crash(0);
+}
+
+/* Broker 2 makes the cut at its start. No leader responds, so it does not record the rewind.
+ * Broker 1 returns when there is no leader, so it keeps its log. */
+Test(rewind_crashes, the_oracles_accept_a_log_that_is_cut_but_has_not_recorded_the_rewind)
+{
+    copy(0, 20, 3);
+    settle_for(SETTLE_MS);
+    sim_node_kill(node(1));
+    sim_node_kill(node(2));
+    cluster_rig_run_ms(&rig, 30000);
+    alter(MIRROR_REWIND, 0);
+    alter(MIRROR_REWIND_TO, 12);
+    sim_block(node(2), node(0), true);
+    restart(2);
+    sim_node_kill(node(0));
+    cluster_rig_run_ms(&rig, 30000);
+    restart(1);
+    const struct partition *missed = replica(1), *cut = replica(2);
+    cr_assert_eq(journal_written(missed->journal), 20);
+    cr_assert_eq(journal_written(cut->journal), 12);
+    const struct meta_partition *state = meta_partition_find(cut->host->image, rig.topic_id, 0);
+    cr_assert_eq(partition_match(cut, state).common_end, 12);
+
+    cr_expect(log_is_given_up(missed, cut));
+    cr_expect_not(log_is_given_up(missed, missed));
+    cr_expect_not(log_is_given_up(cut, cut));
 }
