@@ -133,6 +133,10 @@ test('cluster_removal', executable('test_cluster_removal', 'scenarios/removal/te
   include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [cluster_rig, sim_world, raft, broker, replica, journal, controller, meta, proto, security, common]), env: no_fill, timeout: 120)
 
+test('ledger_asked', executable('test_ledger_asked', 'ledger/test_asked.c', 'ledger/asked.c',
+  'scenarios/uploads/upload_rig.c', include_directories: root, c_args: unit_args, dependencies: criterion,
+  link_with: [cluster_rig, sim_world, raft, broker, replica, journal, controller, meta, proto, security, common]), env: no_fill)
+
 test('outcomes', executable('test_outcomes', 'scenarios/outcomes/test_lost_markers.c', 'scenarios/outcomes/test_evicted_retries.c',
   'scenarios/broker_rig.c', 'scenarios/uploads/upload_rig.c', include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [cluster_rig, sim_world, raft, broker, replica, journal, controller, meta, proto, security, common]), env: no_fill, timeout: 120)

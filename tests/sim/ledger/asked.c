@@ -89,11 +89,11 @@ void asked_follow_older_retention(struct ledger_log *log, const struct partition
 {
     if (log->older.ms < 0 && log->older.bytes < 0) return;
 
-    for (; log->older_count < log->count; log->older_count++) {
-        struct ledger_entry *e = log->entries[log->older_count];
-        if (!is_past_size(e, log->older.bytes, backlog_bytes(p)) && !is_older(e, log->older.ms))
-            return;
-        ledger_except(e, UINT16_MAX, EXCEPTION_older_retention);
+    uint64_t backlog = backlog_bytes(p);
+    for (uint32_t i = 0; i < log->count; i++) {
+        struct ledger_entry *e = log->entries[i];
+        if (is_past_size(e, log->older.bytes, backlog) || is_older(e, log->older.ms))
+            ledger_except(e, UINT16_MAX, EXCEPTION_older_retention);
     }
 }
 

@@ -124,7 +124,6 @@ struct ledger_log {
     uint64_t complete_us;              /* When a leader last had all replicas in sync. */
     struct ledger_retention retention; /* As it was asked for last. */
     struct ledger_retention older;     /* Of older metadata, while a leader has those. */
-    uint32_t older_count;              /* Of the first entries, which are past that. */
     uint32_t expired_count;            /* Of the first entries, by an earlier limit or backlog. */
     uint32_t raise_count;              /* 0: the last change was no raise. */
     struct meta_position raises[LEDGER_RAISES_MAX]; /* Of each term, the first that has it. */
