@@ -126,14 +126,21 @@ static bool walks_entry(const struct tier_sweep *s)
     return s->walked_use == USE_ENTRY || s->walked_use == USE_ENDED_ENTRY;
 }
 
-/* The gaps of a copy are compacted, and its leader replaces it if an object is missing. */
-static void note_gap(struct tier_sweep *s, int64_t from, int64_t end)
+/* Objects with a lower name than `below` may have the records. */
+static void widen_gap(struct tier_sweep *s, int64_t from, int64_t end, struct object_id below)
 {
     if (from < s->base.start) from = s->base.start;
-    if (from >= end || s->base.is_copy) return;
+    if (from >= end) return;
 
     if (s->gap_end == 0 || from < s->gap_from) s->gap_from = from;
     if (end > s->gap_end) s->gap_end = end;
+    if (is_below(s->gap_below, below)) s->gap_below = below;
+}
+
+/* The gaps of a copy are compacted, and its leader replaces it if an object is missing. */
+static void note_gap(struct tier_sweep *s, int64_t from, int64_t end)
+{
+    if (!s->base.is_copy) widen_gap(s, from, end, s->base.manifest);
 }
 
 static bool is_stored(const struct tier_sweep *s, const struct object_entry *e)
@@ -149,8 +156,12 @@ static void note_list(struct tier_sweep *s, const struct object_entries *list)
         if (e->origin != 0) continue;
 
         note_object(s, OBJECT_DATA, e->id, e->end_offset, s->walked_use);
-        if (s->walked_use == USE_COMMITTED && !is_stored(s, e))
-            note_gap(s, e->base_offset, e->end_offset);
+        if (is_stored(s, e)) continue;
+
+        if (s->walked_use == USE_COMMITTED) note_gap(s, e->base_offset, e->end_offset);
+        /* An object with a higher name may be newer than the listing. */
+        if (s->walked_use == USE_ENTRY && s->is_last_copy && is_below(e->id, s->base.manifest))
+            widen_gap(s, e->base_offset, e->end_offset, e->id);
     }
 }
 
@@ -287,6 +298,7 @@ static void walk_entry(struct tier_sweep *s, struct kept_entry *entry, unsigned 
 {
     s->walked = entry->manifest;
     s->walked.dir = s->dir;
+    s->is_last_copy = entry->is_last_copy;
     entry->manifest = (struct manifest){0};
     begin_walk(s, use);
 }
@@ -383,17 +395,19 @@ static int64_t proved_end(const struct tier_sweep *s, struct object_id id,
     return end > s->base.start ? end : s->base.start;
 }
 
-static bool may_fill_gap(const struct tier_sweep *s, int64_t from, int64_t end)
+static bool may_fill_gap(const struct tier_sweep *s, struct object_id id, int64_t from, int64_t end)
 {
-    return s->gap_from < s->gap_end && s->gap_from < end && from < s->gap_end;
+    return is_below(id, s->gap_below) && s->gap_from < end && from < s->gap_end;
 }
 
 static bool is_in_doubt(const struct tier_sweep *s, const struct swept_object *o)
 {
     if (o->kind != OBJECT_DATA || !is_below(o->id, s->base.manifest)) return false;
-    if ((o->uses & ~(unsigned)USE_EARLIER) != 0 || may_be_last_copy(s, o)) return false;
+    if ((o->uses & ~(unsigned)(USE_EARLIER | USE_REPLACED)) != 0 || may_be_last_copy(s, o))
+        return false;
 
-    if (may_fill_gap(s, 0, o->uses != 0 ? o->end_offset : INT64_MAX)) return true;
+    if (may_fill_gap(s, o->id, 0, o->uses != 0 ? o->end_offset : INT64_MAX)) return true;
+    if ((o->uses & USE_REPLACED) != 0) return false;
 
     int64_t end = proved_end(s, o->id, NULL);
     if (end == INT64_MAX || CANARY(sweep_ignores_election)) return false;
@@ -488,8 +502,8 @@ static bool is_proved(const struct tier_sweep *s, const struct swept_object *o,
                       const struct object_entry *object, int64_t proved)
 {
     int64_t end = object->end_offset;
-    if (may_fill_gap(s, object->base_offset, end)) return false;
-    if (proved == INT64_MAX) return true;
+    if (may_fill_gap(s, o->id, object->base_offset, end)) return false;
+    if (proved == INT64_MAX || (o->uses & USE_REPLACED) != 0) return true;
     if (s->has_recovery && o->uses == 0 && end <= s->base.start) return end <= s->trim;
     return end <= proved;
 }
@@ -498,7 +512,7 @@ static int judge_unlisted(struct tier_sweep *s, struct store_call *c, struct swe
 {
     int64_t proved;
     int rc = load_proved_end(s, c, o, &proved);
-    if (rc != 0 || (proved == INT64_MAX && !may_fill_gap(s, 0, INT64_MAX))) return rc;
+    if (rc != 0 || (proved == INT64_MAX && !may_fill_gap(s, o->id, 0, INT64_MAX))) return rc;
 
     struct remote_key key = layout_object(s->dir.text, OBJECT_DATA, o->id);
     struct stored_object stored = {.id = o->id, .size_bytes = o->size_bytes};

@@ -22,7 +22,9 @@
  *       its name proves nothing, because metadata that were lost may have used it. While
  *       the last copy of another history has an entry, all objects count as from before a fork at
  *       offset 0. An object with offsets in a gap gets an entry, too, whatever its history is.
- *       A gap is where the sweep has not seen a committed object with its full size.
+ *       A gap is where the sweep has not seen a committed object with its full size. So is
+ *       such an object of an entry that is a last copy, but only for objects with lower names:
+ *       an earlier version of a copy, or a failed upload, may have its records.
  *   (5) Nothing is erased while a restored topic may read the directory (inheritance.h). While a
  *       restored partition has inherited objects, all its own data objects stay: one may be the
  *       uncommitted copy of an object that the source has erased since.
@@ -98,11 +100,13 @@ struct tier_sweep {
     int64_t other_start; /* Another cluster has deleted its records below, or shares them. */
     int64_t gap_from;    /* All gaps (rule 4) are within these; equal: there is none. */
     int64_t gap_end;
+    struct object_id gap_below; /* Only an object with a lower name can fill one. */
 
     /* The manifest whose pages are being read. */
     struct manifest walked;
     unsigned walked_use; /* enum sweep_use; 0: there is none. */
     uint32_t page_index;
+    bool is_last_copy;    /* Of the entry that was loaded last. */
     bool is_entry_needed; /* An object of that ended entry must stay for now. */
 
     /* Results. */

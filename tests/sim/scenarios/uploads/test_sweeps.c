@@ -425,3 +425,75 @@ Test(sweeps, it_is_erased_if_that_object_is_intact)
     (void)open_with_orphan();
     expect_entries(0);
 }
+
+/* ---- The bucket has lost an object of an entry. ---- */
+
+static void rewrite_copy(void)
+{
+    for (int i = 0; i < 10; i++) {
+        for (int key = 0; key < 10; key++) upload_rig_put(r, 0, key, false);
+        cluster_rig_run_ms(r, 5000);
+    }
+}
+
+/* A version of a copy has an entry, and earlier ones wait for their erasure. Returns the first
+ * object of that entry. */
+static struct sim_object *open_with_replaced_copy(bool is_last_copy)
+{
+    struct cluster_options o = upload_rig_options(1);
+    o.broker.aside_retention_ms = 10 * DELAY_MS;
+    upload_rig_open(r, &o, 1);
+    upload_rig_set(r, "cleanup.policy=compact min.cleanable.dirty.ratio=0.01 "
+                      "remote.upload.interval.ms=200 " LONG_DELAY);
+    rewrite_copy();
+    cr_assert_gt(count_data(), tier()->object_count);
+
+    struct remote_dir dir = upload_rig_dir(r, 0);
+    struct kept_entry entry = {KEPT_REPLACED, is_last_copy, .created_ms = SIM_WALL_START_MS};
+    struct manifest *m = &entry.manifest;
+    struct remote_key key = layout_object(dir.text, OBJECT_MANIFEST, tier()->manifest);
+    struct slice stored = buf_slice(sim_bucket_find(&s3->bucket, key.text)->bytes);
+    cr_assert_eq(manifest_decode(stored, dir.text, tier(), m), 0);
+    struct writer w = writer_with(KEPT_MAX_BYTES);
+    kept_encode(&entry, &w);
+    (void)sim_bucket_put(&s3->bucket, layout_entry(dir.text, tier()->manifest).text,
+                         writer_slice(&w), &(bool){false});
+    writer_close(&w);
+
+    struct object_entries page;
+    cr_assert_gt(m->pages.count, 0);
+    key = manifest_key_of(m, OBJECT_PAGE, &m->pages.items[0]);
+    stored = buf_slice(sim_bucket_find(&s3->bucket, key.text)->bytes);
+    cr_assert_eq(manifest_page_decode(m, &m->pages.items[0], stored, &page), 0);
+    key = manifest_key_of(m, OBJECT_DATA, &page.items[0]);
+    object_entries_close(&page);
+    kept_entry_close(&entry);
+    rewrite_copy();
+    return sim_bucket_find(&s3->bucket, key.text);
+}
+
+static struct bucket_entries saved_after_delay(void)
+{
+    cluster_rig_run_ms(r, 3 * DELAY_MS);
+    return upload_rig_entries(r, 0, KEPT_UNLISTED);
+}
+
+Test(sweeps, earlier_versions_of_a_copy_get_entries_if_a_last_copy_lacks_an_object)
+{
+    sim_object_delete(open_with_replaced_copy(true));
+    struct bucket_entries saved = saved_after_delay();
+    cr_expect_gt(saved.last_copy_count, 0);
+    cr_expect_leq(saved.end, 100, "later versions get none");
+}
+
+Test(sweeps, they_are_erased_if_that_entry_is_intact)
+{
+    (void)open_with_replaced_copy(true);
+    cr_expect_eq(saved_after_delay().count, 0);
+}
+
+Test(sweeps, or_if_it_is_no_last_copy)
+{
+    sim_object_delete(open_with_replaced_copy(false));
+    cr_expect_eq(saved_after_delay().count, 0);
+}
