@@ -9,6 +9,7 @@
 #define UNLIMITED_BYTES (256u << 20) /* The size of the cache if memory has no budget. */
 #define PENDING_MIN 64               /* So many items may wait, however small the cache is. */
 #define INDEXES_PER_THREAD 3         /* A manifest, a page and an index. */
+#define PASSES_MAX 16                /* See (5) in cache.h. */
 #define UNREAD_MS 1000               /* See is_overtaken(). */
 #define IDLE_MS 10000                /* Without use: a chunk counts as spent; a request ends. */
 #define KEPT_MS 60000
@@ -31,6 +32,9 @@ struct remote_cache {
     struct item_list indexes; /* READY, and no chunk. These three are in the order of use. */
     struct item_list unread;  /* READY chunks. */
     struct item_list spent;
+
+    struct item_list arrivals; /* The items of `needed`, in the order in which they came. */
+    uint32_t pass_count; /* Requests that have started since the last one that was the oldest. */
 
     struct timers retries; /* Of items. */
     struct timers wakes;   /* Of partitions. */
@@ -101,6 +105,7 @@ static void unlist(struct item *item)
 {
     count_item(item->cache, item, -1);
     TAILQ_REMOVE(item->list, item, link);
+    if (item->list == &item->cache->needed) TAILQ_REMOVE(&item->cache->arrivals, item, arrival);
     item->list = NULL;
 }
 
@@ -115,8 +120,11 @@ static bool leads_to_unread(const struct item *item)
 {
     const struct item *unread = TAILQ_FIRST(&item->cache->unread);
     if (item->kind == ITEM_CHUNK || unread == NULL) return false;
+    if (!is_same_partition(&item->slots[0].name, &unread->slots[0].name)) return false;
 
-    return is_same_partition(&item->slots[0].name, &unread->slots[0].name);
+    int64_t offset = unread->entry.base_offset;
+    return item->kind == ITEM_MANIFEST ||
+           (item->entry.base_offset <= offset && offset < item->entry.end_offset);
 }
 
 static void enlist(struct item *item, enum item_state state, struct item_list *list)
@@ -132,6 +140,7 @@ static void enlist(struct item *item, enum item_state state, struct item_list *l
     } else {
         TAILQ_INSERT_TAIL(list, item, link);
     }
+    if (list == &c->needed) TAILQ_INSERT_TAIL(&c->arrivals, item, arrival);
     count_item(c, item, 1);
 }
 
@@ -188,7 +197,12 @@ void remote_cache_use(struct item *item, bool is_needed)
     if (item->state != ITEM_QUEUED || !is_needed) return;
 
     c->needed_ms = item->used_ms;
-    if (item->list != &c->needed || leads_to_unread(item)) move(item, ITEM_QUEUED, &c->needed);
+    if (item->list != &c->needed) {
+        move(item, ITEM_QUEUED, &c->needed);
+    } else if (leads_to_unread(item)) { /* It keeps its place in `arrivals`. */
+        TAILQ_REMOVE(&c->needed, item, link);
+        TAILQ_INSERT_HEAD(&c->needed, item, link);
+    }
 }
 
 struct item *remote_cache_add(struct remote_cache *c, struct item *item, bool is_needed)
@@ -346,6 +360,8 @@ static void submit(struct remote_cache *c, struct item *item)
     CHECK(item->state == ITEM_QUEUED);
     CHECK(item->records == NULL);
 
+    bool passes = item->is_needed && item != TAILQ_FIRST(&c->arrivals);
+    c->pass_count = passes ? c->pass_count + 1 : 0;
     unlist(item);
     if (item->blocks != NULL) {
         item->records = buf_new(item_block_bytes(item));
@@ -355,12 +371,18 @@ static void submit(struct remote_cache *c, struct item *item)
     env_submit(c->host->env, &item->job);
 }
 
+static struct item *next_request(const struct remote_cache *c)
+{
+    if (TAILQ_EMPTY(&c->needed)) return TAILQ_FIRST(&c->ahead);
+    return TAILQ_FIRST(c->pass_count < PASSES_MAX ? &c->needed : &c->arrivals);
+}
+
 /* Returns whether it has woken a partition. */
 static bool start_requests(struct remote_cache *c)
 {
     bool has_woken = false;
     for (;;) {
-        struct item *item = TAILQ_FIRST(TAILQ_EMPTY(&c->needed) ? &c->ahead : &c->needed);
+        struct item *item = next_request(c);
         if (item == NULL) return has_woken;
         if (item->is_doubted) {
             remote_cache_forget(item);
@@ -570,7 +592,7 @@ void remote_cache_open(struct partition_host *host, struct partition *const *par
     bool has_budget = o->memory.limits[MEMORY_REMOTE_CACHE] != MEMORY_UNLIMITED;
     c->limit_bytes = has_budget ? broker_shard_limit(o, MEMORY_REMOTE_CACHE) : UNLIMITED_BYTES;
     struct item_list *lists[] = {&c->needed,  &c->ahead,  &c->loading, &c->backing_off,
-                                 &c->indexes, &c->unread, &c->spent};
+                                 &c->indexes, &c->unread, &c->spent,   &c->arrivals};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) TAILQ_INIT(lists[i]);
     host->tier.cache = c;
 }

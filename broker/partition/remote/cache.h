@@ -15,6 +15,17 @@
  *   (3) An item that is not ready is dropped when no reader has asked for it for ten seconds. A
  *       chunk whose records are deleted is not loaded, and no other chunk waits for its reader.
  *   (4) Only remote_cache_forget(), remote_cache_turn() and remote_cache_on_job() free an item.
+ *   (5) Needed items start in the order in which they came. Two kinds go first: those that readers
+ *       ask for when their metadata arrive, and the metadata of the oldest unread chunk. After 16
+ *       such requests in a row, only the oldest item may start.
+ *
+ * Each wait is bounded: an item waits for at most 17 requests for itself and for each older item.
+ * The oldest one gets its memory by (2), because no other chunk can take it meanwhile.
+ *
+ * Reads end even in the smallest cache. A read takes four requests: manifest, page, index, chunk.
+ * They follow each other, so (1) keeps its metadata. If these are evicted while the chunk waits for
+ * memory, three more load them again. Of the items that go first, the latest starts first. So the
+ * read that the oldest item begins has 16 requests for these seven before it is interrupted.
  */
 #ifndef BROKER_PARTITION_REMOTE_CACHE_H
 #define BROKER_PARTITION_REMOTE_CACHE_H

@@ -66,6 +66,7 @@ struct item {
     struct timer timer;
     struct item_list *list;
     TAILQ_ENTRY(item) link;
+    TAILQ_ENTRY(item) arrival; /* While it is needed and QUEUED. */
 
     /* The request. */
     struct remote_key key;       /* Manifest: the partition's directory. */

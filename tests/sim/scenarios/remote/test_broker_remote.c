@@ -22,28 +22,16 @@
 #include "tests/sim/scenarios/remote/batches.h"
 #include "tests/sim/world/sim_s3.h"
 
-#define BLOCK_RECORDS 12
-#define OBJECT_RECORDS 120
 #define OBJECTS 20
 #define PAGE_OBJECTS 4
 #define PAGES 3
 #define END (OBJECTS * OBJECT_RECORDS) /* The tier end, and the local start. */
-#define BLOCK_BYTES (BLOCK_RECORDS / BATCH_RECORDS * BATCH_BYTES)
 #define LOG_BYTES (END / BATCH_RECORDS * BATCH_BYTES)
-#define LEADER_EPOCH 40
-#define NEWEST_MS 5000000
 #define NO_GAP (-1)
 #define WAIT_MS 500
 #define LIST_VERSION 11
 #define END_VERSION 3
 #define ANY_SIZE 1000000
-
-static const struct aborted_txn ABORTED[] = {
-    {.producer_id = 7, .first_offset = 30, .last_offset = 400},
-    {.producer_id = 8, .first_offset = 60, .last_offset = 90},
-    {.producer_id = 8, .first_offset = 240, .last_offset = 270},
-    {.producer_id = 7, .first_offset = 600, .last_offset = 630}};
-#define ABORTED_COUNT (sizeof ABORTED / sizeof ABORTED[0])
 
 static struct rig rig;
 static struct sim_s3 s3;
@@ -74,20 +62,7 @@ static struct object_id next_id(void)
 static void add_object(struct manifest *m, int32_t partition, int64_t number, struct writer *out)
 {
     struct object_builder b;
-    int64_t base = number * OBJECT_RECORDS, end = base + OBJECT_RECORDS;
-    object_builder_init(&b, base, BLOCK_BYTES);
-    for (int64_t offset = base; offset < end; offset += BATCH_RECORDS) {
-        struct slice batch =
-            slice_of(logs[partition].base + offset / BATCH_RECORDS * BATCH_BYTES, BATCH_BYTES);
-        struct record_batch_header header;
-        cr_assert_eq(kafka_batch_peek(batch, &header), BATCH_OK);
-        cr_assert(object_builder_add(&b, &header, batch));
-        write_slice(out, batch);
-    }
-    for (size_t i = 0; i < ABORTED_COUNT; i++) {
-        if (ABORTED[i].first_offset < end && ABORTED[i].last_offset >= base)
-            object_builder_add_aborted(&b, &ABORTED[i]);
-    }
+    build_object(&b, &logs[partition], number, out);
     struct object_entry entry = object_builder_finish(&b, next_id(), 1000000, out);
     data_keys[number] = put(m, OBJECT_DATA, entry.id, out);
     manifest_append(m, &entry, &b.epochs);
@@ -97,16 +72,8 @@ static void add_object(struct manifest *m, int32_t partition, int64_t number, st
 /* Its only batch is the first local one. Compaction has removed the others. */
 static void add_compacted_object(struct manifest *m, struct writer *out)
 {
-    struct record_spec record = {.value = slice_of_text("v"), .timestamp_ms = NEWEST_MS};
-    struct batch_spec spec = batch_spec_of(&record, 1);
-    spec.base_offset = END;
-    spec.partition_leader_epoch = LEADER_EPOCH;
-    kafka_batch_build(&spec, out);
-    struct record_batch_header header;
-    cr_assert_eq(kafka_batch_peek(writer_slice(out), &header), BATCH_OK);
     struct object_builder b;
-    object_builder_init(&b, m->end, BLOCK_BYTES);
-    cr_assert(object_builder_add(&b, &header, writer_slice(out)));
+    build_compacted_object(&b, m->end, END, out);
     struct object_entry entry = object_builder_finish(&b, next_id(), 1000000, out);
     (void)put(m, OBJECT_DATA, entry.id, out);
     manifest_append(m, &entry, &b.epochs);
@@ -634,6 +601,53 @@ Test(remote, waiting_readers_do_not_evict_the_metadata_of_each_other)
     }
     for (int i = 0; i < 6; i++)
         cr_expect_eq(rig_fetched_bytes(rig_fetch_answer(&rig, ids[i])), BLOCK_BYTES, "%d", i);
+    end();
+}
+
+/* Partition 0 gets a reader for each object but the first. After `earlier_count` of them, partition
+ * 1 gets one. Returns how many requests the only thread makes until that reader has its records. */
+static uint64_t count_requests_among_readers(int earlier_count, bool has_unread)
+{
+    reader_threads = 1;
+    begin(1);
+    for (int32_t i = 0; i < 3; i++) fill(i, NO_GAP);
+    rig_run_ms(&rig, 3000); /* The uploader reads the manifests, too. */
+    if (has_unread) cr_assert_eq(verify(fetch_at(0, BATCH_BYTES), 0), BATCH_RECORDS);
+    s3.outage = OUTAGE_HANGS; /* Another partition has the thread until all readers wait. */
+    (void)fetch((struct fetch){(int64_t[]){-1, -1, 0}, 3, BLOCK_BYTES, .wait_ms = 1});
+    s3.outage = OUTAGE_NONE;
+    s3.faults.delay_max_ms = 20;
+
+    uint64_t before = traffic().requests[STORE_GET];
+    uint32_t ids[OBJECTS];
+    for (int i = 0, object = 1; i < OBJECTS; i++) {
+        bool is_other = i == earlier_count;
+        int64_t offsets[2] = {is_other ? -1 : object++ * OBJECT_RECORDS, is_other ? 0 : -1};
+        (void)rig_dial(&rig);
+        ids[i] = send_fetch((struct fetch){offsets, 2, BLOCK_BYTES, .wait_ms = 5000});
+        rig_run_ms(&rig, 10);
+    }
+    cr_assert_eq(rig_fetched_bytes(rig_fetch_answer(&rig, ids[earlier_count])), BLOCK_BYTES);
+    uint64_t count = traffic().requests[STORE_GET] - before;
+    for (int i = 0; i < OBJECTS; i++) {
+        if (i == earlier_count) continue;
+        cr_expect_eq(rig_fetched_bytes(rig_fetch_answer(&rig, ids[i])), BLOCK_BYTES, "%d", i);
+    }
+    return count;
+}
+
+Test(remote, an_unread_chunk_does_not_put_the_other_readers_of_its_partition_first)
+{
+    uint64_t count = count_requests_among_readers(0, true);
+    cr_expect_lt(count, 8, "%llu requests", (unsigned long long)count);
+    end();
+}
+
+/* All readers of partition 0 continue from its manifest, with 41 requests. */
+Test(remote, the_readers_of_one_partition_pass_the_oldest_request_only_a_few_times)
+{
+    uint64_t count = count_requests_among_readers(1, false);
+    cr_expect_lt(count, 25, "%llu requests", (unsigned long long)count);
     end();
 }
 
