@@ -17,6 +17,7 @@
 #define WARNINGS_MAX 10
 #define TRUST_POLL_MS 10
 #define UNREAD_FEW_BYTES (16u * 1024)
+#define UNCOUNTED_MAX_BYTES (1u << 20) /* A group may keep as much for a member. */
 
 struct conn *conn_find(struct shard *s, uint64_t id)
 {
@@ -333,7 +334,6 @@ static void flush_conn(struct shard *s, struct conn *c)
         conn_pause(s, c, CONN_PAUSE_QUEUED);
     }
     if (!is_pipeline_full(s, c)) conn_resume(s, c, CONN_PAUSE_IN_FLIGHT);
-    if (c->in_flight == 0) conn_resume(s, c, CONN_PAUSE_MEMORY);
 }
 
 static void finish(struct shard *s, struct request *r)
@@ -568,15 +568,25 @@ static struct request *new_request(struct shard *s, struct buf *frame,
     return r;
 }
 
+/* Returns whether the request counts for queued.max.request.bytes. A client that has not logged in
+ * must not pause others. Its frames have a small limit. Nor must the fetches of followers: some
+ * always wait, so that pause might never end. JoinGroup and SyncGroup wait for the requests of
+ * other members, so each connection has one of them free. */
+static bool is_counted(const struct conn *c, int16_t api_key, uint32_t size_bytes)
+{
+    if (c->principal == NULL) return false;
+    if (api_key == KAFKA_API_FETCH) return c->replica_id < 0;
+    if (api_key != KAFKA_API_JOIN_GROUP && api_key != KAFKA_API_SYNC_GROUP) return true;
+
+    return c->in_flight > 0 || size_bytes > UNCOUNTED_MAX_BYTES;
+}
+
 static struct request *admit(struct shard *s, struct conn *c, struct buf *frame,
                              const struct kafka_request_header *h)
 {
     c->is_unordered |= c->replica_id >= 0 && calls_use(h->api_key);
     if (!c->is_unordered) conn_recall_fetches(s, c);
-    /* A client that has not logged in must not pause others. Its frames have a small limit. Nor
-     * must the fetches of followers: some always wait, so that pause might never end. */
-    bool is_replication = c->replica_id >= 0 && h->api_key == KAFKA_API_FETCH;
-    struct request *r = new_request(s, frame, h, c->principal != NULL && !is_replication);
+    struct request *r = new_request(s, frame, h, is_counted(c, h->api_key, frame->size));
     r->conn = c;
     TAILQ_INSERT_TAIL(&c->requests, r, link);
     s->numbers.requests++;
@@ -733,14 +743,13 @@ bool requests_start_local(struct shard *s, handler_finder *finder)
 }
 
 /* Followers are never paused for memory: pending requests may wait for their fetches. Nor are
- * connections that log in, which may be followers. A client is paused only while it has a pending
- * request: those of others may wait for its next one, as a JoinGroup does. */
+ * connections that log in, which may be followers. */
 static void maybe_pause_for_memory(struct shard *s, uint64_t conn)
 {
     if (s->frame_bytes <= shard_frame_bytes_max(s)) return;
     struct conn *c = conn_find(s, conn);
     bool is_client = c != NULL && c->replica_id < 0 && c->principal != NULL;
-    if (is_client && c->in_flight > 0) conn_pause(s, c, CONN_PAUSE_MEMORY);
+    if (is_client) conn_pause(s, c, CONN_PAUSE_MEMORY);
 }
 
 void request_on_frame(struct shard *s, uint64_t conn, struct buf *frame, handler_finder *finder)

@@ -149,7 +149,7 @@ Test(broker_pressure, more_connections_are_served_while_one_floods)
     rig_close(&r);
 }
 
-/* With a pending request, a pause ends only at half of the limit. */
+/* A pause ends only at half of the limit. */
 Test(broker_pressure, a_waiting_fetch_below_the_limit_keeps_no_client_paused)
 {
     struct rig r;
@@ -164,11 +164,10 @@ Test(broker_pressure, a_waiting_fetch_below_the_limit_keeps_no_client_paused)
     rig_run_ms(&r, 100);
     r.options.queued_request_max_bytes = frame_bytes(&r) + 1;
     (void)rig_dial(&r);
-    (void)rig_fetch(&r, &f);
+    (void)rig_produce(&r, 1, rig_partitions, 1, 100);
     rig_run_ms(&r, 100);
     cr_assert_not(TAILQ_EMPTY(&r.shards[0]->starved));
 
-    r.options.queued_request_max_bytes = frame_bytes(&r) + 1;
     rig_run_ms(&r, 1500);
     cr_expect(TAILQ_EMPTY(&r.shards[0]->starved));
     rig_close(&r);

@@ -480,3 +480,30 @@ Test(large_groups, a_waiting_join_does_not_pause_the_member_that_it_waits_for)
     cr_assert_eq(a->error_code, KAFKA_NONE, "%s", kafka_error_name(a->error_code));
     cr_expect_eq(a->members.count, 2);
 }
+
+Test(large_groups, only_one_waiting_join_of_a_connection_is_not_counted)
+{
+    static uint8_t metadata[(1 << 20) - 5]; /* With the name, the most that a member may have. */
+    struct join_group_request_protocol protocol = {TEXT("range"), {metadata, 20000}};
+    struct join_group_request q = {.group_id = GROUP,
+                                   .session_timeout_ms = 6000,
+                                   .rebalance_timeout_ms = 6000,
+                                   .member_id = TEXT(""),
+                                   .protocol_type = TEXT("other"),
+                                   .protocols = {&protocol, 1}};
+    (void)ask(KAFKA_API_JOIN_GROUP, 3, &q); /* The others wait for this member. */
+
+    (void)rig_dial(&rig);
+    (void)rig_send(&rig, KAFKA_API_JOIN_GROUP, 3, &q);
+    rig_run_ms(&rig, 100);
+    cr_expect_eq(rig.shards[0]->frame_bytes, 0);
+    (void)rig_send(&rig, KAFKA_API_JOIN_GROUP, 3, &q);
+    rig_run_ms(&rig, 100);
+    cr_expect_gt(rig.shards[0]->frame_bytes, 20000);
+
+    protocol.metadata.size = sizeof metadata;
+    (void)rig_dial(&rig);
+    (void)rig_send(&rig, KAFKA_API_JOIN_GROUP, 3, &q);
+    rig_run_ms(&rig, 1000);
+    cr_expect_gt(rig.shards[0]->frame_bytes, sizeof metadata);
+}
