@@ -324,9 +324,10 @@ static void cut(struct mirror_history *m, uint32_t part, int64_t offset)
     }
     if (end > offset) end = offset;
     if (log->is_compacted) end = 0; /* The leader may copy the whole log again. */
-    if (may_lack_space(&m->own->cluster->options)) end = 0;
-    /* The bucket is cut before a transaction that the tail has ended, and the log may follow. */
+    /* The objects stay if the leader saves its whole log. No replica reads them again. */
     const struct meta_tier *tier = oracles_partition(m->own, part)->tier;
+    if (may_lack_space(&m->own->cluster->options)) end = lower(end, tier != NULL ? tier->end : 0);
+    /* The bucket is cut before a transaction that the tail has ended, and the log may follow. */
     if (tier != NULL && tier->end < log->tier_end && tier->end < end) end = tier->end;
 
     shorten(m, part, end);

@@ -1,10 +1,11 @@
 /* Tests which gaps [prefix] accepts in a log that a reversal has kept. The metadata no longer say
- * that it keeps its records. */
+ * that it keeps its records. Also tests what a rewind leaves of the committed log. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "tests/sim/mirror/mirror_history.h"
+#include "tests/sim/mirror/rewinds.h"
 
 static struct cluster cluster;
 static struct history source_history, own_history;
@@ -92,4 +93,33 @@ Test(mirror_history, a_gap_must_not_be_appended_after_that)
 Test(mirror_history, a_gap_has_only_what_the_source_has_deleted)
 {
     cr_expect_not_null(strstr(pass_gap(1, 3), "[prefix] broker-1 lacks offsets 1-1"));
+}
+
+/* Rewinds the copy from 3 to 2, in a run that fills disks. */
+static void rewind_without_space(struct meta_tier *tier)
+{
+    commit_copy(1);
+    commit_copy(2);
+    cluster.options.weights[FAULT_fill_target] = 1;
+    own_history.parts[0].tier_end = tier != NULL ? 3 : 0;
+    own_history.parts[0].copy.rewind_offset = MIRROR_REWIND_UNKNOWN;
+
+    struct meta_partition partition = {.tier = tier};
+    struct meta_topic topic = {.partition_count = 1, .partitions = &partition};
+    HASH_ADD(by_id, own.committed_image.topics_by_id, id, sizeof topic.id, &topic);
+    rewinds_follow(&mirror, 0, 2);
+    HASH_CLEAR(by_id, own.committed_image.topics_by_id);
+    cr_assert_null(sim_violated(cluster.sim));
+}
+
+Test(mirror_history, a_rewind_without_space_keeps_what_the_bucket_has)
+{
+    rewind_without_space(&(struct meta_tier){.end = 1});
+    cr_expect_eq(own_history.parts[0].committed_end, 1);
+}
+
+Test(mirror_history, a_rewind_without_space_or_objects_may_keep_nothing)
+{
+    rewind_without_space(NULL);
+    cr_expect_eq(own_history.parts[0].committed_end, 0);
 }
