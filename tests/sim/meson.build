@@ -137,6 +137,9 @@ test('ledger_asked', executable('test_ledger_asked', 'ledger/test_asked.c', 'led
   'scenarios/uploads/upload_rig.c', include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [cluster_rig, sim_world, raft, broker, replica, journal, controller, meta, proto, security, common]), env: no_fill)
 
+test('ledger_passes', executable('test_ledger_passes', 'ledger/test_passes.c', 'ledger/passes.c',
+  include_directories: root, c_args: unit_args, dependencies: criterion, link_with: [proto, common]))
+
 test('outcomes', executable('test_outcomes', 'scenarios/outcomes/test_lost_markers.c', 'scenarios/outcomes/test_evicted_retries.c',
   'scenarios/broker_rig.c', 'scenarios/uploads/upload_rig.c', include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [cluster_rig, sim_world, raft, broker, replica, journal, controller, meta, proto, security, common]), env: no_fill, timeout: 120)

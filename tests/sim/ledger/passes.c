@@ -88,9 +88,12 @@ static void check_deleted(struct pass *p, const struct ledger_entry *e, uint16_t
     }
 }
 
-/* Compaction never uses an offset again, so the log has lost that tombstone. */
-static bool is_overwritten(const struct ledger_log *log, const struct ledger_deletion *d)
+/* Compaction never uses an offset again, so the log has two histories there. The pass may have read
+ * the one without the tombstone, whichever was committed first. */
+static bool has_two_histories(const struct ledger_log *log, const struct ledger_deletion *d)
 {
+    if (d->entry->reuses_offset) return true;
+
     for (uint32_t i = d->entry->index + 1; i < log->count; i++) {
         if (log->entries[i]->base_offset <= d->offset) return true;
     }
@@ -100,7 +103,7 @@ static bool is_overwritten(const struct ledger_log *log, const struct ledger_del
 /* As for a skipped record, passes_conclude() requires the report of a lost tombstone. */
 static void await_report(struct pass *p, const struct ledger_deletion *d, uint16_t tombstone)
 {
-    if (!p->log->cluster->is_past_guarantees || !is_overwritten(p->log, d)) {
+    if (!p->log->cluster->is_past_guarantees || !has_two_histories(p->log, d)) {
         fail(d->value, d->records, "[untrue]", "is read, but the tombstone of its key is gone");
         return;
     }
