@@ -75,7 +75,7 @@ foreach name : ['answers', 'checkpoint', 'cleaner', 'config', 'group_logs', 'iso
 endforeach
 
 test('broker_remote', executable('test_broker_remote', 'scenarios/remote/test_broker_remote.c', 'scenarios/remote/batches.c',
-  'scenarios/broker_rig.c', include_directories: root, c_args: unit_args, dependencies: criterion,
+  'scenarios/remote/requests.c', 'scenarios/broker_rig.c', include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [sim_world, broker, replica, journal, meta, proto, common]), env: no_fill, timeout: 120)
 
 foreach name : ['idle', 'kept']

@@ -10,7 +10,6 @@
 #define PENDING_MIN 64               /* So many items may wait, however small the cache is. */
 #define INDEXES_PER_THREAD 3         /* A manifest, a page and an index. */
 #define PASSES_MAX 16                /* See (5) in cache.h. */
-#define UNREAD_MS 1000               /* See is_overtaken(). */
 #define IDLE_MS 10000                /* Without use: a chunk counts as spent; a request ends. */
 #define KEPT_MS 60000
 #define COPIED_MAX_BYTES (16u << 20)
@@ -122,7 +121,7 @@ static bool leads_to_unread(const struct item *item)
     if (item->kind == ITEM_CHUNK || unread == NULL) return false;
     if (!is_same_partition(&item->slots[0].name, &unread->slots[0].name)) return false;
 
-    int64_t offset = unread->entry.base_offset;
+    int64_t offset = unread->blocks[0].end_offset - 1;
     return item->kind == ITEM_MANIFEST ||
            (item->entry.base_offset <= offset && offset < item->entry.end_offset);
 }
@@ -337,7 +336,8 @@ static bool is_deleted(const struct remote_cache *c, const struct item *item)
  * other, however slow it is. A reader that stays within its chunk does not keep it for ever. */
 static bool is_overtaken(const struct remote_cache *c, const struct item *chunk)
 {
-    return c->needed_ms >= chunk->used_ms + UNREAD_MS || c->needed_ms >= chunk->loaded_ms + IDLE_MS;
+    return c->needed_ms >= chunk->used_ms + REMOTE_UNREAD_MS ||
+           c->needed_ms >= chunk->loaded_ms + IDLE_MS;
 }
 
 static bool make_room(struct remote_cache *c, const struct item *item)

@@ -11,7 +11,9 @@
  *       that is larger than that is loaded alone. The waiting readers of a partition keep their
  *       metadata while it has a running request.
  *   (2) Read-ahead evicts only chunks that were read to their end or are idle. Needed chunks wait
- *       in order for memory, and evict one that was not read yet only if its reader is slower.
+ *       in order for memory, and evict one that was not read yet only if its reader is slower:
+ *       another one has asked for a queued item a second after the last use of that chunk. So a
+ *       reader that waits for a queued item asks again each second.
  *   (3) An item that is not ready is dropped when no reader has asked for it for ten seconds. A
  *       chunk whose records are deleted is not loaded, and no other chunk waits for its reader.
  *   (4) Only remote_cache_forget(), remote_cache_turn() and remote_cache_on_job() free an item.
@@ -34,6 +36,7 @@
 #include "broker/partition/remote/remote.h"
 
 #define REMOTE_STREAMS_MAX 8
+#define REMOTE_UNREAD_MS 1000 /* See (2). */
 
 /* A reader that goes through a partition. It is recognized by its offset. */
 struct remote_stream {

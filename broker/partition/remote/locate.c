@@ -173,6 +173,8 @@ static enum remote_result use(struct locator *l, struct item *item, int64_t end)
         note_intact(p, item, end);
         return REMOTE_OK;
     }
+    if (item->state == ITEM_QUEUED && l->mode == LOCATE_NEEDED) /* Rule 2 of cache.h. */
+        remote_reads_wake_at(p, env_now_ms(p->host->env) + REMOTE_UNREAD_MS);
     if (item->error == 0 || l->mode != LOCATE_NEEDED || replace_outdated(l)) return REMOTE_WAIT;
 
     bool is_lost = item->error == -ERR_ABSENT || item->error == -ERR_CORRUPT;

@@ -20,6 +20,7 @@
 #include "proto/msg/data/produce.h"
 #include "tests/sim/scenarios/broker_rig.h"
 #include "tests/sim/scenarios/remote/batches.h"
+#include "tests/sim/scenarios/remote/requests.h"
 #include "tests/sim/world/sim_s3.h"
 
 #define OBJECTS 20
@@ -27,10 +28,9 @@
 #define PAGES 3
 #define END (OBJECTS * OBJECT_RECORDS) /* The tier end, and the local start. */
 #define LOG_BYTES (END / BATCH_RECORDS * BATCH_BYTES)
+#define CHUNK_BYTES (sizeof(struct item) + sizeof(struct item_slot) + BLOCK_BYTES)
 #define NO_GAP (-1)
 #define WAIT_MS 500
-#define LIST_VERSION 11
-#define END_VERSION 3
 #define ANY_SIZE 1000000
 
 static struct rig rig;
@@ -287,63 +287,19 @@ static uint64_t consume(uint32_t count, int32_t partition_max_bytes, int32_t max
     return most;
 }
 
-static struct list_offsets_response_partition list(int64_t timestamp_ms, int32_t timeout_ms)
-{
-    struct list_offsets_request_partition part = {.current_leader_epoch = -1,
-                                                  .timestamp = timestamp_ms};
-    struct list_offsets_request_topic topic = {.name = slice_of_text("t"),
-                                               .partitions = {&part, 1}};
-    struct list_offsets_request q = {
-        .replica_id = -1, .topics = {&topic, 1}, .timeout_ms = timeout_ms};
-    uint32_t id = rig_send(&rig, KAFKA_API_LIST_OFFSETS, LIST_VERSION, &q);
-    const struct list_offsets_response *a =
-        rig_answer(&rig, id, KAFKA_API_LIST_OFFSETS, LIST_VERSION);
-    const struct list_offsets_response_topic *topics = a->topics.items;
-    return *topics->partitions.items;
-}
-
 static void expect_list(int64_t timestamp_ms, int64_t offset, int32_t epoch)
 {
-    struct list_offsets_response_partition p = list(timestamp_ms, 0);
+    struct list_offsets_response_partition p = list_offset(&rig, timestamp_ms, 0);
     cr_expect(p.error_code == KAFKA_NONE && p.offset == offset && p.leader_epoch == epoch,
               "time %lld: error %d, offset %lld in place of %lld, epoch %d",
               (long long)timestamp_ms, p.error_code, (long long)p.offset, (long long)offset,
               p.leader_epoch);
 }
 
-static struct offset_for_leader_epoch_response_partition end_of(int32_t epoch)
-{
-    struct offset_for_leader_epoch_request_partition part = {.current_leader_epoch = -1,
-                                                             .leader_epoch = epoch};
-    struct offset_for_leader_epoch_request_topic topic = {.topic = slice_of_text("t"),
-                                                          .partitions = {&part, 1}};
-    struct offset_for_leader_epoch_request q = {.replica_id = -1, .topics = {&topic, 1}};
-    uint32_t id = rig_send(&rig, KAFKA_API_OFFSET_FOR_LEADER_EPOCH, END_VERSION, &q);
-    const struct offset_for_leader_epoch_response *a =
-        rig_answer(&rig, id, KAFKA_API_OFFSET_FOR_LEADER_EPOCH, END_VERSION);
-    const struct offset_for_leader_epoch_response_topic *topics = a->topics.items;
-    return *topics->partitions.items;
-}
-
 static void produce(int32_t partition)
 {
     uint32_t id = rig_produce(&rig, 1, &partition, 1, 10);
     (void)rig_answer(&rig, id, KAFKA_API_PRODUCE, RIG_PRODUCE_VERSION);
-}
-
-static void produce_at(int64_t timestamp_ms)
-{
-    struct record_spec record = {.value = slice_of_text("v"), .timestamp_ms = timestamp_ms};
-    struct batch_spec spec = batch_spec_of(&record, 1);
-    struct writer batch = writer_with(ANY_SIZE);
-    kafka_batch_build(&spec, &batch);
-    struct produce_request_partition part = {
-        .records = {.data = batch.base, .size_bytes = batch.size}};
-    struct produce_request_topic topic = {.name = slice_of_text("t"), .partition_data = {&part, 1}};
-    struct produce_request q = {.acks = 1, .timeout_ms = 60000, .topic_data = {&topic, 1}};
-    uint32_t id = rig_send(&rig, KAFKA_API_PRODUCE, RIG_PRODUCE_VERSION, &q);
-    (void)rig_answer(&rig, id, KAFKA_API_PRODUCE, RIG_PRODUCE_VERSION);
-    writer_close(&batch);
 }
 
 /* ---- Fetches ---- */
@@ -546,8 +502,7 @@ Test(remote, more_readers_than_the_cache_holds_download_little_twice)
 
 Test(remote, a_reader_that_waits_for_memory_does_not_keep_its_own_read_ahead)
 {
-    uint64_t chunk_bytes = sizeof(struct item) + sizeof(struct item_slot) + BLOCK_BYTES;
-    cache_bytes = chunk_bytes * 15 / 4; /* Two chunks can be read ahead, and no third one fits. */
+    cache_bytes = CHUNK_BYTES * 15 / 4; /* Two chunks can be read ahead, and no third one fits. */
     begin(1);
     fill(0, NO_GAP);
     int64_t offset = 3 * BLOCK_RECORDS;
@@ -564,14 +519,54 @@ Test(remote, a_reader_that_waits_for_memory_does_not_keep_its_own_read_ahead)
 
 Test(remote, an_index_does_not_wait_for_the_memory_of_the_chunk_that_it_leads_to)
 {
-    cache_bytes =
-        (sizeof(struct item) + sizeof(struct item_slot) + BLOCK_BYTES) * 2; /* One chunk. */
-    reader_threads = 1; /* The metadata of two partitions stay. */
+    cache_bytes = CHUNK_BYTES * 2; /* One chunk. */
+    reader_threads = 1;            /* The metadata of two partitions stay. */
     begin(1);
     for (int32_t i = 0; i < RIG_PARTITIONS; i++) fill(i, NO_GAP);
     uint64_t began_ms = now_ms();
     (void)consume(RIG_PARTITIONS, BLOCK_BYTES, 0);
     cr_expect_lt(now_ms() - began_ms, 60000, "%llu", (unsigned long long)(now_ms() - began_ms));
+    end();
+}
+
+Test(remote, a_reader_that_asks_only_once_gets_the_memory_of_a_reader_that_has_left)
+{
+    cache_bytes = CHUNK_BYTES * 2; /* One chunk. */
+    begin(1);
+    for (int32_t i = 0; i < 3; i++) fill(i, NO_GAP);
+    cr_assert_eq(verify(fetch_at(0, BATCH_BYTES), 0), BATCH_RECORDS);
+    /* The first chunk that waits has no reader any more, either. */
+    rig_configure(&rig, CONFIG_RESOURCE_BROKER, "", "remote.fetch.max.wait.ms", "100");
+    (void)fetch((struct fetch){(int64_t[]){-1, 0}, 2, BLOCK_BYTES, .wait_ms = 1});
+
+    uint64_t began_ms = now_ms();
+    struct fetch held = {(int64_t[]){-1, -1, 0}, 3, BLOCK_BYTES, .wait_ms = 30000};
+    cr_expect_eq(verify(fetch(held), 0), BLOCK_RECORDS);
+    cr_expect_lt(now_ms() - began_ms, 4000, "%llu", (unsigned long long)(now_ms() - began_ms));
+    end();
+}
+
+Test(remote, the_metadata_of_an_unread_part_of_a_corrupt_chunk_go_first)
+{
+    cache_bytes = CHUNK_BYTES * 2; /* One chunk. */
+    begin(1);
+    fill(1, NO_GAP);
+    fill(0, NO_GAP);
+    int64_t offset = 5 * OBJECT_RECORDS;
+    sim_bucket_find(&s3.bucket, data_keys[5].text)->bytes->data[BLOCK_BYTES + 100] ^= 1;
+    (void)fetch_at(offset + 5 * BLOCK_RECORDS, BLOCK_BYTES); /* It loads the metadata. */
+    struct locator l = {.partition = replica_of(0), .mode = LOCATE_NEEDED};
+    struct item *chunk;
+    cr_assert_eq(locate_block(&l, &offset, LOCATE_ANY_TIME), REMOTE_OK);
+    cr_assert_eq(locate_chunk(&l, 2 * BLOCK_BYTES, &chunk), REMOTE_WAIT);
+    cr_assert_eq(verify(fetch_at(offset, BATCH_BYTES), offset), offset + BATCH_RECORDS);
+
+    remote_cache_forget(TIMER_OWNER(l.index, struct item, index));
+    (void)send_fetch((struct fetch){(int64_t[]){-1, 0}, 2, BLOCK_BYTES, .wait_ms = WAIT_MS});
+    rig_run_ms(&rig, 100); /* Its chunk waits for memory. */
+    (void)rig_dial(&rig);
+    offset += BATCH_RECORDS;
+    cr_expect_gt(verify(fetch_at(offset, BATCH_BYTES), offset), offset);
     end();
 }
 
@@ -653,8 +648,7 @@ Test(remote, the_readers_of_one_partition_pass_the_oldest_request_only_a_few_tim
 
 Test(remote, chunks_of_deleted_records_do_not_delay_a_reader_at_the_log_start)
 {
-    cache_bytes =
-        (sizeof(struct item) + sizeof(struct item_slot) + BLOCK_BYTES) * 2; /* One chunk. */
+    cache_bytes = CHUNK_BYTES * 2; /* One chunk. */
     begin(1);
     fill(0, NO_GAP);
     rig_configure(&rig, CONFIG_RESOURCE_BROKER, "", "remote.fetch.max.wait.ms", "100");
@@ -787,9 +781,9 @@ Test(remote, a_later_upload_does_not_hide_the_largest_timestamp)
 {
     begin(1);
     fill(0, NO_GAP);
-    produce_at(1);
+    produce_at(&rig, 1);
     upload(0, OBJECTS - 1);
-    cr_expect_eq(list(LIST_OFFSETS_MAX_TIMESTAMP, 0).timestamp, NEWEST_MS);
+    cr_expect_eq(list_offset(&rig, LIST_OFFSETS_MAX_TIMESTAMP, 0).timestamp, NEWEST_MS);
     end();
 }
 
@@ -808,10 +802,10 @@ Test(remote, only_lookups_below_the_local_start_wait_for_the_store)
     expect_list(LIST_OFFSETS_EARLIEST_PENDING_UPLOAD, END, LEADER_EPOCH);
     expect_list(LIST_OFFSETS_LATEST, END + 1, LEADER_EPOCH);
     expect_list(900000, -1, -1);
-    cr_expect_eq(end_of(epoch_of(END - 1)).end_offset, END);
+    cr_expect_eq(end_of_epoch(&rig, epoch_of(END - 1)).end_offset, END);
     cr_expect_lt(now_ms() - began_ms, 100);
 
-    cr_expect_eq(list(2000, 700).error_code, KAFKA_REQUEST_TIMED_OUT);
+    cr_expect_eq(list_offset(&rig, 2000, 700).error_code, KAFKA_REQUEST_TIMED_OUT);
     cr_expect_lt(now_ms() - began_ms, 100 + 700);
     s3.outage = OUTAGE_NONE;
     expect_time(0, 2000);
@@ -831,7 +825,7 @@ Test(remote, a_consumer_resumes_at_the_local_start_while_the_store_hangs)
         struct fetch f = {&offset, 1, ANY_SIZE, .wait_ms = 10 * WAIT_MS, .last_epoch = epoch};
         uint64_t began_ms = now_ms();
         if (fetches_first) cr_expect_gt(fetch(f)->records.size_bytes, 0);
-        struct offset_for_leader_epoch_response_partition found = end_of(epoch);
+        struct offset_for_leader_epoch_response_partition found = end_of_epoch(&rig, epoch);
         cr_expect_eq(found.error_code, KAFKA_NONE);
         cr_expect(found.leader_epoch == epoch && found.end_offset == END);
         cr_expect_gt(fetch(f)->records.size_bytes, 0);
@@ -847,7 +841,7 @@ Test(remote, a_lookup_of_a_local_time_needs_no_store_although_the_bucket_has_it_
     s3.outage = OUTAGE_HANGS;
     rig_configure(&rig, CONFIG_RESOURCE_TOPIC, "t", "segment.bytes", "100");
     const int64_t times_ms[] = {2000000, 1500000, 3000000, 4000000};
-    for (int i = 0; i < 4; i++) produce_at(times_ms[i]);
+    for (int i = 0; i < 4; i++) produce_at(&rig, times_ms[i]);
     tier.end = END + 4;
     tier.end_epoch = LEADER_EPOCH;
     tier.max_timestamp_ms = times_ms[3];
@@ -866,7 +860,7 @@ Test(remote, a_lookup_of_a_local_time_needs_no_store_although_the_bucket_has_it_
     s3.outage = OUTAGE_HANGS;
     cr_assert_eq(journal_start(replica_of(0)->journal), END + 2);
     expect_list(times_ms[0] + 1, END + 2, LEADER_EPOCH);
-    cr_expect_eq(list(times_ms[0], 100).error_code, KAFKA_REQUEST_TIMED_OUT);
+    cr_expect_eq(list_offset(&rig, times_ms[0], 100).error_code, KAFKA_REQUEST_TIMED_OUT);
     end();
 }
 
@@ -887,7 +881,7 @@ Test(remote, the_ends_of_epochs_below_the_local_start_are_exact)
         for (int32_t epoch = 0; epoch < LEADER_EPOCH; epoch++) {
             int64_t next = start;
             while (next < END && epoch_of(next) <= epoch) next++;
-            struct offset_for_leader_epoch_response_partition found = end_of(epoch);
+            struct offset_for_leader_epoch_response_partition found = end_of_epoch(&rig, epoch);
             cr_assert_eq(found.error_code, KAFKA_NONE);
             cr_expect_eq(found.end_offset, next, "epoch %d", epoch);
             cr_expect_eq(found.leader_epoch, next > start ? epoch_of(next - 1) : epoch);
