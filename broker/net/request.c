@@ -568,6 +568,11 @@ static struct request *new_request(struct shard *s, struct buf *frame,
     return r;
 }
 
+static bool waits_for_members(int16_t api_key)
+{
+    return api_key == KAFKA_API_JOIN_GROUP || api_key == KAFKA_API_SYNC_GROUP;
+}
+
 /* Returns whether the request counts for queued.max.request.bytes. A client that has not logged in
  * must not pause others. Its frames have a small limit. Nor must the fetches of followers: some
  * always wait, so that pause might never end. JoinGroup and SyncGroup wait for the requests of
@@ -576,9 +581,14 @@ static bool is_counted(const struct conn *c, int16_t api_key, uint32_t size_byte
 {
     if (c->principal == NULL) return false;
     if (api_key == KAFKA_API_FETCH) return c->replica_id < 0;
-    if (api_key != KAFKA_API_JOIN_GROUP && api_key != KAFKA_API_SYNC_GROUP) return true;
+    if (!waits_for_members(api_key) || size_bytes > UNCOUNTED_MAX_BYTES) return true;
 
-    return c->in_flight > 0 || size_bytes > UNCOUNTED_MAX_BYTES;
+    const struct request *r;
+    TAILQ_FOREACH(r, &c->requests, link)
+    {
+        if (waits_for_members(r->api->key)) return true;
+    }
+    return false;
 }
 
 static struct request *admit(struct shard *s, struct conn *c, struct buf *frame,

@@ -501,9 +501,32 @@ Test(large_groups, only_one_waiting_join_of_a_connection_is_not_counted)
     rig_run_ms(&rig, 100);
     cr_expect_gt(rig.shards[0]->frame_bytes, 20000);
 
+    set_limit("2000000"); /* Otherwise the join is refused at once. */
     protocol.metadata.size = sizeof metadata;
     (void)rig_dial(&rig);
     (void)rig_send(&rig, KAFKA_API_JOIN_GROUP, 3, &q);
     rig_run_ms(&rig, 1000);
     cr_expect_gt(rig.shards[0]->frame_bytes, sizeof metadata);
+}
+
+/* A consumer does not wait for the response to an asynchronous commit before it joins. */
+Test(large_groups, a_waiting_join_is_not_counted_although_it_has_followed_a_pending_request)
+{
+    struct join_group_request_protocol protocol = {TEXT("range"), TEXT("metadata")};
+    struct join_group_request q = {.group_id = GROUP,
+                                   .session_timeout_ms = 6000,
+                                   .rebalance_timeout_ms = 6000,
+                                   .member_id = TEXT(""),
+                                   .protocol_type = TEXT("other"),
+                                   .protocols = {&protocol, 1}};
+    (void)ask(KAFKA_API_JOIN_GROUP, 3, &q); /* The others wait for this member. */
+
+    (void)rig_dial(&rig);
+    struct rig_fetch pending = rig_fetch_of_all(5000, 1000);
+    (void)rig_fetch(&rig, &pending);
+    rig_run_ms(&rig, 100);
+    cr_assert_gt(rig.shards[0]->frame_bytes, 0);
+    (void)rig_send(&rig, KAFKA_API_JOIN_GROUP, 3, &q);
+    rig_run_ms(&rig, 100);
+    cr_expect_eq(rig.shards[0]->frame_bytes, 0);
 }
