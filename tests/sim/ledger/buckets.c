@@ -382,6 +382,26 @@ static void note_listed(void *following, struct sim_object *object, int64_t end_
                   object->key, f->may_adopt ? "a fork" : "`takeover --keep bucket`");
 }
 
+/* The leader writes a manifest of its own for an adoption. If that lists no object of the other
+ * cluster, only its start shows whose deletions it has adopted. */
+static void note_adopted_start(struct following *f, int64_t start)
+{
+    if (!f->may_adopt || f->lacks_fork) return;
+
+    const struct sim_bucket *b = bucket_of(f->log->cluster);
+    for (uint32_t i = 0; i < b->count && f->adopted_from == NULL; i++) {
+        const struct sim_object *o = b->objects[i];
+        enum object_kind kind;
+        struct object_id id;
+        if (o->written_for == NULL || o->written_for == f->log->cluster) continue;
+        if (!is_of_log(o, f->log, &kind, &id) || kind != OBJECT_MANIFEST) continue;
+
+        struct manifest m = {0};
+        if (read_manifest(o, &m) && m.start == start) note_adopted(f, o, start);
+        manifest_close(&m);
+    }
+}
+
 static struct following following_of(struct ledger_log *log, const struct meta_image *image)
 {
     const struct ledger_cluster *c = ledger_cluster(log->cluster);
@@ -421,6 +441,7 @@ static void follow_manifest(struct ledger_log *log, const struct meta_image *ima
         struct manifest m = {0};
         if (stored != NULL && manifest_decode(buf_slice(stored->bytes), dir.text, tier, &m) == 0)
             visit_listed(b, &m, note_listed, &f);
+        if (m.start > 0) note_adopted_start(&f, m.start);
         if (f.adopted_from != NULL)
             asked_follow_adoption(log, f.adopted_from, m.start, f.adopted_end);
         manifest_close(&m);
