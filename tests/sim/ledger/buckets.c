@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "broker/log_dirs/witness.h"
+#include "broker/state/state.h"
 #include "journal/remote/kept.h"
 #include "proto/config/key_names.h"
 #include "proto/config/topic_configs.h"
@@ -28,6 +29,13 @@ struct cluster *buckets_sender(const struct ledger *l, const struct sim_s3 *serv
 {
     const struct cluster_node *n = broker_of(l, server->sender);
     return n != NULL ? cluster_joined_by(n) : NULL;
+}
+
+/* Returns whether the metadata stem from controllers that have formed a new cluster in place of
+ * `c`. That has its own directory in the bucket, and its own topics. */
+static bool is_of_new_cluster(const struct ledger_cluster *c, const struct meta_image *image)
+{
+    return image->cluster_id[0] != '\0' && strcmp(image->cluster_id, c->id) != 0;
 }
 
 /* A copy and a restored cluster use the server of another cluster. */
@@ -74,7 +82,12 @@ static bool is_witness(const struct cluster_node *n)
     for (uint32_t k = 0; k < cluster_dir_count(n); k++) {
         char path[FS_PATH_MAX];
         (void)snprintf(path, sizeof path, "%.200s/" WITNESS_FILE, cluster_dir(n, k));
-        if (sim_files_has_written(n->node, path)) return true;
+        if (!sim_files_has_written(n->node, path)) continue;
+
+        (void)snprintf(path, sizeof path, "%.200s/meta.properties", cluster_dir(n, k));
+        bool is_of_other = sim_files_has_text(n->node, path, "cluster.id=") &&
+                           !sim_files_has_text(n->node, path, ledger_cluster(n->cluster)->id);
+        if (!is_of_other) return true;
     }
     return false;
 }
@@ -103,6 +116,7 @@ void ledger_needs_takeover(struct cluster *c)
 
 void ledger_copy_starts(struct cluster *copy, const struct cluster *original, uint64_t generation)
 {
+    memcpy(ledger_cluster(copy)->id, ledger_cluster(original)->id, sizeof ledger_cluster(copy)->id);
     ledger_cluster(copy)->copied_generation = generation;
     ledger_cluster(copy)->copied_us = sim_now_us(copy->sim);
     ledger_cluster(copy)->may_adopt = ledger_cluster(original)->may_adopt;
@@ -243,6 +257,15 @@ int64_t buckets_outranked_from(const struct ledger_log *log, const struct cluste
 
 /* ---- [owner] ---- */
 
+static bool has_joined_new_cluster(const struct ledger_cluster *c, const struct cluster_node *n)
+{
+    for (uint32_t i = 0; i < n->cluster->options.shard_count; i++) {
+        const struct shard *s = n->broker.shards[i];
+        if (s != NULL && is_of_new_cluster(c, &s->image)) return true;
+    }
+    return false;
+}
+
 void buckets_on_change(void *ledger, const struct sim_node *node, const char *method,
                        const char *key)
 {
@@ -250,7 +273,10 @@ void buckets_on_change(void *ledger, const struct sim_node *node, const char *me
     if (n == NULL) return;
 
     struct cluster *c = cluster_joined_by(n);
-    if (!ledger_cluster(c)->needs_takeover || ledger_has_witness(c)) return;
+    const struct ledger_cluster *own = ledger_cluster(c);
+    if (!own->needs_takeover || ledger_has_witness(c)) return;
+    if (has_joined_new_cluster(own, n) && strstr(key, own->id) == NULL) return;
+
     sim_violation(c->sim,
                   "[owner] %s sends %s /%s, but its cluster has started from copies of files, and "
                   "has had no takeover",
@@ -460,14 +486,19 @@ void buckets_follow_metadata(struct ledger_cluster *c, const struct meta_image *
     if (bucket_of(c->cluster) == NULL) return;
 
     c->manifests_index = image->index;
-    c->has_histories = meta_feature_level(image, META_FEATURE_METADATA) >= META_LEVEL_HISTORY;
-    c->delete_delay_ms = cluster_config_number(image, REMOTE_DELETE_DELAY);
+    bool is_new = is_of_new_cluster(c, image);
+    if (!is_new)
+        c->has_histories = meta_feature_level(image, META_FEATURE_METADATA) >= META_LEVEL_HISTORY;
+    int64_t delete_delay_ms = cluster_config_number(image, REMOTE_DELETE_DELAY);
     for (uint32_t i = 0; i < l->log_count; i++) {
         struct ledger_log *log = l->logs[i];
         if (log->cluster != c->cluster) continue;
+        const struct meta_partition *p = meta_partition_find(image, log->topic_id, log->number);
+        if (is_new && p == NULL) continue;
+
+        log->delete_delay_ms = delete_delay_ms;
         if (log->borrows_objects && image->generation.number > c->copied_generation)
             log->has_owned_bucket = true;
-        const struct meta_partition *p = meta_partition_find(image, log->topic_id, log->number);
         const struct meta_tier *tier = p != NULL ? p->tier : NULL;
         bool is_own = tier != NULL && tier->manifest_size > 0 && tier->origin[0] == '\0';
         follow_manifest(log, image, is_own ? tier : NULL);
@@ -583,7 +614,7 @@ void buckets_on_stored(void *ledger, const struct sim_s3 *server, const struct s
 static void check_delay(const struct ledger_log *log, const struct listed_object *o)
 {
     const struct cluster *c = log->cluster;
-    int64_t delay_ms = ledger_cluster(c)->delete_delay_ms;
+    int64_t delay_ms = log->delete_delay_ms;
     int64_t left_ms = true_time_period_left_ms(c, o->given_up_us, (uint64_t)delay_ms);
     struct excused what = {c, o->object->key, .number = -1};
     if (left_ms <= 0 || true_time_excuses(PERIOD_GUARDED, o->given_up_us, left_ms, what)) return;

@@ -353,6 +353,9 @@ void ledger_after_turn(struct cluster *c, struct sim_node *node, uint32_t actor)
     const struct meta_image *decided = is_active ? controller_tentative(n->controller) : NULL;
     if (decided != NULL && decided->term == controller_term(n->controller))
         alarms_follow_metadata(ledger_cluster(c), decided);
+    char *id = ledger_cluster(c)->id;
+    if (committed != NULL && id[0] == '\0')
+        memcpy(id, committed->cluster_id, sizeof committed->cluster_id);
     if (committed != NULL) buckets_follow_metadata(ledger_cluster(c), committed);
     if (!n->is_broker) follow_deletions(ledger_cluster(c), n->controller);
     if (c->is_past_guarantees && committed != NULL) restores_follow_recoveries(c, committed);

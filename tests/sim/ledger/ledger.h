@@ -128,7 +128,8 @@ void ledger_copies_mixed(struct cluster *c);
 /* [command] A dry run that began then has compared all partitions. 0 ends that takeover. */
 void ledger_takeover_planned(struct cluster *c, uint64_t began_us);
 void ledger_takeover_names(struct ledger_log *log, uint64_t began_us);
-/* Returns whether a log directory has a witness file that no copy of files has made. */
+/* Returns whether a log directory of this cluster has a witness file that no copy of files has
+ * made. */
 bool ledger_has_witness(const struct cluster *c);
 /* Returns whether this broker has one, and no other has. */
 bool ledger_is_only_witness(const struct cluster_node *broker);

@@ -174,6 +174,7 @@ struct ledger_log {
     bool has_ambiguous_outcome;
     bool is_copy; /* ledger_inherit_files() */
     bool has_owned_bucket;
+    int64_t delete_delay_ms; /* Of the metadata in which its manifest was last looked for. */
     bool had_misled_replica; /* On a broker of the other cluster. */
     bool borrows_objects;    /* From its parent. */
     /* Of the reader. */
@@ -224,6 +225,8 @@ struct recorded_loss {
 struct ledger_cluster {
     struct cluster *cluster;
     const struct meta_image *committed; /* It stays while no controller leads, or one replays. */
+    /* The first committed one. Controllers without their disks may form a new cluster. */
+    char id[META_CLUSTER_ID_SIZE + 1];
     /* A copy of the cluster has the same topic IDs, and uses the same epochs for its elections. */
     uint32_t leaderless_count;
     uint32_t leaderless_capacity;
@@ -236,8 +239,7 @@ struct ledger_cluster {
     uint32_t log_count;        /* and for how many logs. */
     struct leader_scans *scans;
     uint64_t damaged_us;
-    uint64_t manifests_index; /* The metadata in which manifests were last looked for, */
-    int64_t delete_delay_ms;  /* and their setting. */
+    uint64_t manifests_index; /* The metadata in which manifests were last looked for. */
     uint64_t copied_us;       /* When it has started as a copy of a cluster; 0: it is none. */
     uint64_t saved_us;        /* The last restore from files has lost the time from here */
     uint64_t restored_us;     /* to here. */

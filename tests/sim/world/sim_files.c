@@ -138,6 +138,13 @@ bool sim_files_has_written(struct sim_node *node, const char *path)
     return inode != NULL && inode->size > 0 && !inode->is_file_copy;
 }
 
+bool sim_files_has_text(struct sim_node *node, const char *path, const char *text)
+{
+    const struct sim_inode *inode = sim_disk_find(&node->host->disk, path);
+    return inode != NULL && inode->size > 0 &&
+           memmem(inode->bytes, inode->size, text, strlen(text)) != NULL;
+}
+
 struct sim_node *sim_files_archive(struct sim *sim)
 {
     if (sim->archive == NULL) sim->archive = sim_node_add(sim, "archive", "archive");

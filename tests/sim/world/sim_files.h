@@ -40,6 +40,8 @@ void sim_files_remove(struct sim_node *node, const char *path);
 void sim_files_move(struct sim_node *node, const char *from_path, const char *to_path);
 
 bool sim_files_exist(struct sim_node *node, const char *path);
+/* Returns whether the file exists and has the text. */
+bool sim_files_has_text(struct sim_node *node, const char *path, const char *text);
 
 /* The tree goes to the archive. The mount point stays, with what the last mount has covered; at
  * first, it is empty. The process must be down for both. */
