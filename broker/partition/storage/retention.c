@@ -103,18 +103,22 @@ static bool maybe_reset_for_download(struct partition *p)
     return true;
 }
 
+/* Until a search has ended, the start may be that of an adopted manifest. Another cluster or a lost
+ * history may have deleted other records at those offsets, and nothing is left to compare. */
+static bool may_have_adopted_start(const struct partition *p)
+{
+    return p->tier.takeover != 0 || p->tier.committed->check_epoch != 0;
+}
+
 /* A reset keeps all records that are not deleted, because the bucket may have other ones or have
- * lost them. Another cluster may have used the same leader epochs, and its deletions were not
- * requested in this one. */
+ * lost them. */
 static struct proof deleted_part(const struct partition *p)
 {
-    const struct meta_tier *t = p->tier.committed;
-    int64_t end = journal_assigned(p->journal), own = partition_unreconciled_from(p);
-    if (p->tier.takeover != 0 || retention_is_newer_than_start(p) || has_untrimmed_records(p))
+    if (may_have_adopted_start(p) || retention_is_newer_than_start(p) || has_untrimmed_records(p))
         return NO_PROOF;
 
-    int64_t start = retention_reach(p, t->start);
-    return proof_below(PROOF_REQUESTED, lower(own, end <= start ? INT64_MAX : start));
+    int64_t start = retention_reach(p, p->tier.committed->start);
+    return proof_below(PROOF_REQUESTED, journal_assigned(p->journal) <= start ? INT64_MAX : start);
 }
 
 /* The empty log of a mirror begins with the source's batch that has the log start offset. */
@@ -435,7 +439,7 @@ static int64_t local_deletion(const struct partition *p)
 }
 
 /* An adopted manifest may have other records than this log, and the log start offset of another
- * cluster. The leader keeps its segments when it resets its log. If it fails before that, the next
+ * history. The leader keeps its segments when it resets its log. If it fails before that, the next
  * leader must still have them. */
 static bool awaits_reset(const struct partition *p)
 {
@@ -443,9 +447,8 @@ static bool awaits_reset(const struct partition *p)
         meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
     if (state != NULL && recorded_history_lacks_adoption(p, state)) return true;
 
-    int64_t end = journal_assigned(p->journal);
-    if (!partition_is_tiered(p) || p->tier.committed->end <= end) return false;
-    return p->tier.takeover != 0 || partition_unreconciled_from(p) < end;
+    return partition_is_tiered(p) && journal_assigned(p->journal) < p->tier.committed->end &&
+           may_have_adopted_start(p);
 }
 
 /* Returns the offset below which this log's records are to be deleted now, whatever its role is. */

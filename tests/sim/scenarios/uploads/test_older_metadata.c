@@ -658,9 +658,9 @@ static uint64_t write_below_start(const char *settings, int count)
     return journal_bytes_between(first()->journal, 0, count);
 }
 
-static void expect_in_quarantine(uint64_t log_bytes)
+static void expect_in_quarantine(uint32_t broker, uint64_t log_bytes)
 {
-    struct fs *fs = sim_node_fs(r->cluster.brokers[1].node);
+    struct fs *fs = sim_node_fs(r->cluster.brokers[broker].node);
     cr_expect_geq(quarantined_in(fs, CLUSTER_LOG_DIR, ".log").size_bytes, log_bytes);
 }
 
@@ -670,7 +670,7 @@ static void expect_kept_by_follower(const char *settings, int count)
     recover_from_backup();
     r->leader = 0;
     cr_expect(partition_leads(first()) && first()->replica.isr.count == 2);
-    expect_in_quarantine(log_bytes);
+    expect_in_quarantine(1, log_bytes);
 }
 
 Test(older_metadata, nor_if_their_leader_epoch_is_earlier)
@@ -695,7 +695,55 @@ Test(older_metadata, nor_if_a_log_that_ends_below_it_is_elected)
     cluster_start(controller());
     start_only(1);
     elect_unclean();
-    expect_in_quarantine(log_bytes);
+    expect_in_quarantine(1, log_bytes);
+}
+
+/* Only broker 0 has its 15 records. Restored controllers elect broker 1, whose retention passes
+ * those offsets. The recovered metadata know nothing of that, so the start comes with a manifest.
+ */
+static void expect_kept_despite_adopted_start(int restart_count)
+{
+    struct cluster_options o = upload_rig_options(2);
+    upload_rig_open(r, &o, 1);
+    upload_rig_set(r, ENABLE " min.insync.replicas=2");
+    cluster_rig_run_ms(r, 3000);
+    cr_assert(sim_files_copy(controller()->node, CLUSTER_LOG_DIR, sim_files_archive(r->cluster.sim),
+                             "/older", SIM_COPY_CURRENT));
+    r->cluster.s3.outage = OUTAGE_RESETS;
+    for (int i = 0; i < 3; i++) start_only(0);
+    upload_rig_set(r, "min.insync.replicas=1");
+    put_keys(15);
+    uint64_t log_bytes = journal_bytes_between(first()->journal, 0, 15);
+    back_up_controller();
+
+    sim_node_kill(r->cluster.brokers[0].node);
+    restore_controller("/older");
+    r->cluster.s3.outage = OUTAGE_NONE;
+    for (int i = 0; i < restart_count; i++) start_only(1);
+    upload_rig_set(r, "min.insync.replicas=1 retention.bytes=6000");
+    put_keys(45);
+    cluster_rig_run_ms(r, OWNER_WAIT_MS);
+    int64_t start = upload_rig_tier(r, 0)->start;
+    cr_assert_gt(start, 15);
+
+    recover_quorum();
+    cluster_start(controller());
+    start_only(0);
+    elect_unclean();
+    cluster_start(&r->cluster.brokers[1]); /* It shows that the cluster owns the bucket. */
+    cluster_rig_run_ms(r, OWNER_WAIT_MS);
+    cr_assert_eq(upload_rig_tier(r, 0)->start, start);
+    expect_in_quarantine(0, log_bytes);
+}
+
+Test(older_metadata, the_start_of_an_adopted_manifest_destroys_no_records_of_a_later_epoch)
+{
+    expect_kept_despite_adopted_start(1);
+}
+
+Test(older_metadata, nor_those_of_an_earlier_epoch)
+{
+    expect_kept_despite_adopted_start(6);
 }
 
 /* ---- Restored controllers elect a member of their ISR, so nothing forks. ---- */
