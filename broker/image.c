@@ -370,7 +370,6 @@ static bool become_current(struct shard *s)
     enum meta_relation relation = meta_relation_to(&s->image, &s->host.log_dirs->seen);
     if (!s->has_served) epoch_check_begin(&s->host, relation == META_CONTAINS);
     metadata_copy_begin(s, relation);
-    services_on_topics_changed(s);
     s->is_becoming_current = true;
     deleted_replicas_sweep(s);
     sync_all(s);
@@ -461,7 +460,6 @@ static void on_mirror(struct shard *s, const struct meta_record *record, bool ha
     if (record->kind == META_MIRROR_TOPIC)
         topic = meta_topic_by_id(&s->image, record->mirror_topic.topic_id);
     if (topic != NULL) sync_topic(s, topic);
-    services_on_topics_changed(s);
 }
 
 /* Updates the local partitions after the record's batch has been applied. */
@@ -504,16 +502,16 @@ static void on_record(struct shard *s, const struct meta_record *record, bool ha
         s->is_restoring = false;
         services_on_topic_restored(s, topic->name);
         return;
+    case META_TIER: on_tier(s, record); return;
+    case META_TRIM: on_trim(s, record); return;
+    case META_MIRROR_KINDS: on_mirror(s, record, has_new_config); return;
     case META_NOOP:
     case META_CLUSTER:
     case META_FEATURE:
     case META_BROKER:
     case META_BROKER_STATE:
     case META_BROKER_REMOVED:
-    case META_TOPIC: services_on_topics_changed(s); return;
-    case META_TIER: on_tier(s, record); return;
-    case META_TRIM: on_trim(s, record); return;
-    case META_MIRROR_KINDS: on_mirror(s, record, has_new_config); return;
+    case META_TOPIC:
     case META_HOLES: /* The record of its partition follows. */
     case META_BUCKET:
     case META_LAST_COPIES:

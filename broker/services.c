@@ -45,7 +45,6 @@ struct service {
     bool (*on_job)(struct shard *s, struct job *job);
     bool (*on_event)(struct shard *s, const struct env_event *e);
     void (*on_image)(struct shard *s);
-    void (*on_topics_changed)(struct shard *s);
     void (*on_topic_deleted)(struct shard *s, struct uuid topic_id);
     void (*on_topic_soft_deleted)(struct shard *s, const struct meta_topic *topic);
     void (*on_probe)(struct shard *s, const struct metrics_report *report);
@@ -185,9 +184,9 @@ static uint64_t turn_mirror_fetchers(struct shard *s)
     return mirror_fetchers_turn(&s->host);
 }
 
-static void on_mirror_fetchers_topics_changed(struct shard *s)
+static void on_mirror_fetchers_image(struct shard *s)
 {
-    mirror_fetchers_on_topics_changed(&s->host);
+    mirror_fetchers_on_image(&s->host);
 }
 
 static void on_mirror_fetchers_moved(struct shard *s, struct partition *p)
@@ -477,11 +476,6 @@ static void on_groups_image(struct shard *s)
     mirrored_offsets_on_image(&s->groups);
 }
 
-static void on_groups_topics_changed(struct shard *s)
-{
-    groups_on_topics_changed(&s->groups);
-}
-
 static void on_groups_topic_deleted(struct shard *s, struct uuid topic_id)
 {
     groups_on_topic_deleted(&s->groups, topic_id);
@@ -609,7 +603,7 @@ static const struct service SERVICES[] = {
         .close = close_mirror_fetchers,
         .is_used = has_mirror_fetchers,
         .late_turn = turn_mirror_fetchers,
-        .on_topics_changed = on_mirror_fetchers_topics_changed,
+        .on_image = on_mirror_fetchers_image,
         .on_moved = on_mirror_fetchers_moved,
     },
     {
@@ -684,7 +678,6 @@ static const struct service SERVICES[] = {
         .open = open_groups,
         .close = close_groups,
         .on_image = on_groups_image,
-        .on_topics_changed = on_groups_topics_changed,
         .on_topic_deleted = on_groups_topic_deleted,
         .coordinators = groups_of,
         .run = run_groups,
@@ -745,13 +738,6 @@ void services_on_image(struct shard *s)
 {
     EACH_SERVICE_BACKWARD (i) {
         if (SERVICES[i].on_image != NULL) SERVICES[i].on_image(s);
-    }
-}
-
-void services_on_topics_changed(struct shard *s)
-{
-    EACH_SERVICE_BACKWARD (i) {
-        if (SERVICES[i].on_topics_changed != NULL) SERVICES[i].on_topics_changed(s);
     }
 }
 

@@ -33,7 +33,6 @@ void services_on_moved(struct shard *s, struct partition *p);
 
 /* Once in a turn that has applied metadata. The others are called while they are applied. */
 void services_on_image(struct shard *s);
-void services_on_topics_changed(struct shard *s);
 void services_on_topic_deleted(struct shard *s, struct uuid topic_id);
 void services_on_topic_soft_deleted(struct shard *s, struct uuid topic_id);
 void services_on_topic_restored(struct shard *s, const char *topic);

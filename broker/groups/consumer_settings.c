@@ -6,9 +6,10 @@
 const struct topic_table *topics_now(struct groups *gs)
 {
     const struct meta_image *image = gs->image;
-    bool is_current = !gs->topics_are_stale && gs->topics.version != 0 &&
-                      gs->topics_partitions == image->partition_count;
-    if (is_current) return &gs->topics;
+    /* After a change of the ACLs, regular expressions may match other topics. */
+    uint64_t acls_index = image->security.acls_index;
+    uint64_t version = 1 + (image->topics_index > acls_index ? image->topics_index : acls_index);
+    if (gs->topics.version == version) return &gs->topics;
 
     topic_table_begin(&gs->topics);
     const struct meta_topic *t;
@@ -16,9 +17,7 @@ const struct topic_table *topics_now(struct groups *gs)
         if (t->partition_count == 0) continue; /* Its partition records follow. */
         topic_table_add(&gs->topics, slice_of_text(t->name), t->id, t->partition_count);
     }
-    topic_table_end(&gs->topics, image->index + 1);
-    gs->topics_are_stale = false;
-    gs->topics_partitions = image->partition_count;
+    topic_table_end(&gs->topics, version);
     return &gs->topics;
 }
 

@@ -144,14 +144,8 @@ void groups_init(struct groups *gs, struct env *env, const struct broker_options
     gs->cleanup_ms = ENV_NEVER;
 }
 
-void groups_on_topics_changed(struct groups *gs)
-{
-    gs->topics_are_stale = true;
-}
-
 void groups_on_topic_deleted(struct groups *gs, struct uuid topic_id)
 {
-    gs->topics_are_stale = true;
     struct group_coordinator *c;
     for (c = group_coordinator_of(gs->base.table); c != NULL; c = c->base.hh.next) {
         if (c->base.state == COORDINATOR_ACTIVE) expiry_forget_topic(c, topic_id);

@@ -13,8 +13,6 @@
 void groups_init(struct groups *gs, struct env *env, const struct broker_options *options,
                  const struct meta_image *image, struct calls *calls);
 
-/* A topic was created, or a metadata snapshot was applied. */
-void groups_on_topics_changed(struct groups *gs);
 void groups_on_topic_deleted(struct groups *gs, struct uuid topic_id);
 
 /* A request begins; it is answered now or later (coordinators_next_finished). */

@@ -140,9 +140,7 @@ struct groups {
     struct group_effects effects;
     struct consumer_settings settings; /* For the current step. */
     struct topic_table topics; /* For groups of the consumer protocol; made when it is needed. */
-    bool topics_are_stale;
-    uint32_t topics_partitions; /* In the image, when it was made. */
-    struct arena responses;     /* Reset before each response that a core gives. */
+    struct arena responses;    /* Reset before each response that a core gives. */
 };
 
 #endif

@@ -136,7 +136,7 @@ struct meta_mirror_log {
     int64_t skipped_count; /* Their offsets. */
     int64_t skipped_start, skipped_end; /* The last range. */
     int32_t outdated_epoch;             /* The leader epoch after the last rewind below level 8. */
-    struct id_set outdated; /* The replicas that have missed it, until they join the ISR. */
+    struct id_set outdated;     /* The replicas that have missed it, until they join the ISR. */
     struct history_link copied; /* The source's history that the log follows. Level 8. */
     int64_t own_end;   /* A reversal keeps the records below it, which the source lacks; 0: none. */
     int32_t cut_epoch; /* The first leader epoch after the last cut; 0: unknown. */
@@ -358,7 +358,7 @@ struct meta_record {
             struct inherited_epoch inherited[INHERITED_EPOCHS_MAX];
             uint32_t replaced_exits; /* Only in snapshots. */
             uint32_t eligible_exits; /* The same. */
-            uint32_t loss_count; /* The losses that it adds; in snapshots, all. */
+            uint32_t loss_count;     /* The losses that it adds; in snapshots, all. */
             struct known_loss losses[KNOWN_LOSSES_MAX];
             int32_t accepted_epoch; /* It accepts the losses up to this one; 0: none. */
             bool is_restored;       /* As in struct meta_partition. False: unchanged. */
@@ -704,6 +704,9 @@ struct meta_image {
     struct meta_term *terms; /* Owned. The latest ones, oldest first. */
     uint32_t topic_count;
     uint32_t partition_count;
+    /* The last decision that added or removed a topic or a partition, or the index of a snapshot.
+     */
+    uint64_t topics_index;
     struct meta_totals totals;
 };
 

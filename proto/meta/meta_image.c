@@ -176,13 +176,14 @@ static void apply_last_copies(struct meta_image *image, const struct meta_record
     }
 }
 
-static void attach_topic(struct meta_image *image, struct meta_topic *topic)
+static void attach_topic(struct meta_image *image, uint64_t index, struct meta_topic *topic)
 {
     HASH_ADD(by_id, image->topics_by_id, id, sizeof topic->id, topic);
     HASH_ADD_KEYPTR(by_name, image->topics_by_name, topic->name, strlen(topic->name), topic);
     HASH_ADD(by_folded, image->topics_by_folded, folded_hash, sizeof topic->folded_hash, topic);
     image->topic_count++;
     image->partition_count += topic->partition_count;
+    image->topics_index = index;
     for (uint32_t i = 0; i < topic->partition_count; i++)
         count_partition(image, topic, &topic->partitions[i], 1);
 }
@@ -194,7 +195,7 @@ static void apply_topic(struct meta_image *image, uint64_t index, const struct m
     COPY_TEXT(topic->name, r->topic.name);
     topic->created_index = index;
     topic->folded_hash = topic_name_folded_hash(r->topic.name);
-    attach_topic(image, topic);
+    attach_topic(image, index, topic);
 }
 
 /* The logs and the metadata may be older than the bucket and than what clients have seen, as after
@@ -284,6 +285,7 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
                                     sizeof *topic->partitions);
         topic->partition_count++;
         image->partition_count++;
+        image->topics_index = index;
         meta_history_apply(image, NULL, r, &next);
         trim_load(r, &next);
     } else {
@@ -367,7 +369,7 @@ static void free_topic(struct meta_topic *topic)
 }
 
 /* Removes the topic from all tables and counts, and moves its configuration to `configs`. */
-static void detach_topic(struct meta_image *image, struct meta_topic *topic,
+static void detach_topic(struct meta_image *image, uint64_t index, struct meta_topic *topic,
                          struct meta_config **configs)
 {
     for (uint32_t i = 0; i < topic->partition_count; i++)
@@ -379,6 +381,7 @@ static void detach_topic(struct meta_image *image, struct meta_topic *topic,
     }
     image->topic_count--;
     image->partition_count -= topic->partition_count;
+    image->topics_index = index;
     HASH_DELETE(by_id, image->topics_by_id, topic);
     HASH_DELETE(by_name, image->topics_by_name, topic);
     HASH_DELETE(by_folded, image->topics_by_folded, topic);
@@ -394,7 +397,8 @@ static void free_deleted_topic(struct meta_image *image, struct meta_deleted *de
     free(deleted);
 }
 
-static void apply_topic_deleted(struct meta_image *image, const struct meta_record *r)
+static void apply_topic_deleted(struct meta_image *image, uint64_t index,
+                                const struct meta_record *r)
 {
     struct meta_deleted *deleted = meta_deleted_find(image, r->topic_deleted.id);
     if (deleted != NULL) {
@@ -403,7 +407,7 @@ static void apply_topic_deleted(struct meta_image *image, const struct meta_reco
     }
     struct meta_topic *topic = meta_topic_by_id(image, r->topic_deleted.id);
     struct meta_config *configs = NULL, *config, *next;
-    detach_topic(image, topic, &configs);
+    detach_topic(image, index, topic, &configs);
     HASH_ITER(hh, configs, config, next)
     free_config(&configs, config);
     free_topic(topic);
@@ -418,7 +422,7 @@ static void apply_topic_soft_deleted(struct meta_image *image, uint64_t index,
     deleted->wall_ms = r->topic_soft_deleted.wall_ms;
     deleted->due_ms = r->topic_soft_deleted.due_ms;
     deleted->topic = meta_topic_by_id(image, deleted->id);
-    detach_topic(image, deleted->topic, &deleted->configs);
+    detach_topic(image, index, deleted->topic, &deleted->configs);
     HASH_ADD(hh, image->deleted, id, sizeof deleted->id, deleted);
 }
 
@@ -448,7 +452,7 @@ static void apply_topic_restored(struct meta_image *image, uint64_t index,
             p->restored_epoch = p->leader_epoch + 1;
         p->changed_index = index;
     }
-    attach_topic(image, topic);
+    attach_topic(image, index, topic);
 
     struct meta_config *config, *next;
     HASH_ITER(hh, deleted->configs, config, next)
@@ -513,7 +517,7 @@ void meta_apply_record(struct meta_image *image, uint64_t index, const struct me
     case META_BROKER_REMOVED: apply_broker_removed(image, r); return;
     case META_LAST_COPIES: apply_last_copies(image, r); return;
     case META_TOPIC: apply_topic(image, index, r); return;
-    case META_TOPIC_DELETED: apply_topic_deleted(image, r); return;
+    case META_TOPIC_DELETED: apply_topic_deleted(image, index, r); return;
     case META_TOPIC_SOFT_DELETED: apply_topic_soft_deleted(image, index, r); return;
     case META_TOPIC_RESTORED: apply_topic_restored(image, index, r); return;
     case META_PARTITION: apply_partition(image, index, r); return;

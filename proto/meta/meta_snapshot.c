@@ -314,6 +314,7 @@ void meta_image_copy(struct meta_image *to, const struct meta_image *from)
     meta_visit(from, visit_copy, to);
     to->index = from->index;
     to->term = from->term;
+    to->topics_index = from->topics_index;
     to->security.revoked_index = from->security.revoked_index;
 }
 
@@ -522,7 +523,8 @@ static int read_snapshot(struct slice in, bool is_head, struct meta_image *image
     free(arena.base);
     image->index = index;
     image->term = term;
-    image->security.revoked_index = index; /* A snapshot does not show what was removed. */
+    /* A snapshot does not show what was removed. */
+    image->topics_index = image->security.revoked_index = index;
     if (rc == 0 && meta_image_fault(image) != NULL) rc = -ERR_CORRUPT;
     if (rc < 0) meta_image_close(image);
     return rc;

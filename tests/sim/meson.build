@@ -68,7 +68,7 @@ sim_sources = files('clients/admin.c', 'clients/admin_moves.c', 'clients/admin_q
   'tiered/bucket_check.c', 'tiered/restore_client.c', 'tiered/store_faults.c', 'tiered/tier_client.c', 'tiered/tier_history.c', 'tiered/tier_phases.c')
 
 # One broker of several shards, with a link that the test plays.
-foreach name : ['answers', 'checkpoint', 'cleaner', 'config', 'group_logs', 'isolation', 'positions', 'pressure', 'producers', 'sequences', 'shards', 'txn_offsets', 'validation']
+foreach name : ['answers', 'checkpoint', 'cleaner', 'config', 'group_logs', 'isolation', 'positions', 'pressure', 'producers', 'sequences', 'shards', 'topics', 'txn_offsets', 'validation']
   test('broker_' + name, executable('test_broker_' + name, 'scenarios/test_broker_@0@.c'.format(name),
     'scenarios/broker_rig.c', include_directories: root, c_args: unit_args, dependencies: criterion,
     link_with: [sim_world, broker, replica, journal, meta, proto, common]), env: no_fill, timeout: 120)

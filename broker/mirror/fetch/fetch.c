@@ -277,7 +277,7 @@ void mirror_fetchers_on_moved(const struct mirror_fetch_shard *shard, struct par
     update_partition(p->mirror.fetch, topic->mirror);
 }
 
-void mirror_fetchers_on_topics_changed(struct partition_host *host)
+void mirror_fetchers_on_image(struct partition_host *host)
 {
     if (host->mirror.fetchers != NULL) host->mirror.fetchers->must_read_image = true;
 }

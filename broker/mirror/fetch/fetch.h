@@ -14,7 +14,7 @@ uint64_t mirror_fetchers_turn(struct partition_host *host);
 void mirror_fetchers_on_moved(const struct mirror_fetch_shard *shard, struct partition *p);
 
 /* Mirrors or mirrored topics may have changed. The next turn reads them. */
-void mirror_fetchers_on_topics_changed(struct partition_host *host);
+void mirror_fetchers_on_image(struct partition_host *host);
 
 void mirror_fetchers_close(struct partition_host *host);
 

@@ -1,6 +1,5 @@
 #include "broker/net/authorization/authorization.h"
 
-#include "broker/groups/coordinator.h"
 #include "broker/net/authorization/staleness.h"
 #include "broker/net/authorization/types.h"
 #include "broker/transactions/responses.h"
@@ -361,9 +360,6 @@ void authorization_on_image(struct shard *s)
     if (!a->options->is_enabled) return;
 
     staleness_update(s);
-    /* Regular expressions of groups may match other topics now. */
-    if (a->security_index != s->image.security.acls_index) groups_on_topics_changed(&s->groups);
-    a->security_index = s->image.security.acls_index;
     if (s->number != 1 || s->awaits_unfencing || a->has_logged_level) return;
 
     a->has_logged_level = true;

@@ -12,7 +12,6 @@ struct authorization {
     struct audit_log audit;
     struct arena arena; /* Separate from the scratch arena, which may be full with a response. */
 
-    uint64_t security_index; /* The acls_index of the last turn. */
     uint64_t outdated_count;
     bool has_logged_stale;
     bool has_logged_level;

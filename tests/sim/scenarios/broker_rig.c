@@ -79,6 +79,16 @@ static struct meta_record new_partition(const struct rig *r, int32_t number)
     return p;
 }
 
+static struct buf *close_to_snapshot(struct meta_image *image)
+{
+    struct writer out = writer_with(OUT_MAX_BYTES);
+    meta_snapshot_write(image, &out);
+    struct buf *bytes = buf_of(writer_slice(&out));
+    writer_close(&out);
+    meta_image_close(image);
+    return bytes;
+}
+
 /* One broker and one topic. Partition `moved` has been reassigned this many times. */
 static struct buf *make_image(const struct rig *r, uint32_t moves)
 {
@@ -117,12 +127,7 @@ static struct buf *make_image(const struct rig *r, uint32_t moves)
         bool is_away = i % 2 == 1 && !r->stays_here;
         apply_move(&image, r, is_away ? 2 : 1, (int32_t)i);
     }
-    struct writer out = writer_with(OUT_MAX_BYTES);
-    meta_snapshot_write(&image, &out);
-    struct buf *bytes = buf_of(writer_slice(&out));
-    writer_close(&out);
-    meta_image_close(&image);
-    return bytes;
+    return close_to_snapshot(&image);
 }
 
 static void post(struct rig *r, uint32_t to, const struct any_post *what)
@@ -155,6 +160,18 @@ static void report_metadata(struct rig *r, uint32_t moves)
         p.post.link.kind = POST_SNAPSHOT;
         post(r, n, &p);
     }
+}
+
+static void report_snapshot(struct rig *r)
+{
+    for (uint32_t n = 1; n <= r->options.shard_count; n++) {
+        struct any_post p = {
+            .snapshot = {.shard = n, .index = r->decided_index, .image = buf_ref(r->snapshot)}};
+        p.post.link.kind = POST_SNAPSHOT;
+        post(r, n, &p);
+    }
+    buf_unref(r->snapshot);
+    r->snapshot = NULL;
 }
 
 static void report_decision(struct rig *r)
@@ -196,6 +213,17 @@ void rig_apply(struct rig *r, struct meta_record *records, uint32_t count)
     rig_run_ms(r, 5);
     cr_assert_not_null(r->shards[0], "%s", sim_node_why_down(r->broker));
     cr_assert_eq(r->shards[0]->image.index, index);
+}
+
+void rig_apply_by_snapshot(struct rig *r, struct meta_record *records, uint32_t count)
+{
+    struct meta_image image = {0};
+    meta_image_copy(&image, &r->shards[0]->image);
+    apply(&image, records, count);
+    r->decided_index = image.index;
+    r->snapshot = close_to_snapshot(&image);
+    rig_run_ms(r, 5);
+    cr_assert_eq(r->shards[0]->image.index, r->decided_index);
 }
 
 struct meta_record rig_config_record(int8_t type, const char *name, const char *key,
@@ -290,6 +318,7 @@ static uint64_t link_of_rig(void *actor, const struct env_event *events, uint32_
         report_metadata(r, moves);
     r->moves_away_and_back = false;
     if (r->decision != NULL) report_decision(r);
+    if (r->snapshot != NULL) report_snapshot(r);
     for (uint32_t i = 0; i < count; i++) {
         if (events[i].kind == ENV_STOP) {
             r->is_stopping = true;

@@ -52,6 +52,7 @@ struct rig {
     uint64_t session_due_ms;
     bool awaits_metadata; /* The link has not sent any metadata yet. */
     struct buf *decision; /* Sent in the link's next turn; may be NULL. */
+    struct buf *snapshot; /* The same. */
     uint64_t decided_index;
     bool moves_away_and_back; /* Applies to partition `moved` in the link's next turn. */
     int32_t moved;
@@ -108,6 +109,8 @@ void rig_decide_batch(struct rig *r, uint64_t index, uint64_t term, const struct
 
 /* Decides these records as the next batch, and runs until the broker has applied it. */
 void rig_apply(struct rig *r, struct meta_record *records, uint32_t count);
+/* The same, but the broker gets a snapshot instead of the batch. */
+void rig_apply_by_snapshot(struct rig *r, struct meta_record *records, uint32_t count);
 /* A NULL value deletes the key. */
 struct meta_record rig_config_record(int8_t type, const char *name, const char *key,
                                      const char *value);
@@ -140,9 +143,9 @@ struct rig_fetch {
     uint32_t partition_max_bytes;
     const int32_t *partitions;
     uint32_t count;
-    int64_t offset;   /* In each partition. */
+    int64_t offset;         /* In each partition. */
     const int64_t *offsets; /* Instead, by the partition's number; may be NULL. */
-    bool is_debugger; /* Fetches as kafka-replica-verification does. */
+    bool is_debugger;       /* Fetches as kafka-replica-verification does. */
     bool reads_committed;
     bool has_session; /* The session's id and epoch; 0 and 0 create one. */
     int32_t session_id;
