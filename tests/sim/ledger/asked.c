@@ -248,6 +248,11 @@ static uint16_t kept_by_own_log(const struct ledger_entry *e, uint16_t records)
     return records;
 }
 
+uint16_t asked_to_keep_while_used(const struct ledger_entry *e, uint16_t records)
+{
+    return e->log->is_deleted ? records & (uint16_t)~e->asked_earlier : kept_by_own_log(e, records);
+}
+
 uint16_t asked_to_keep(const struct ledger_entry *e, uint16_t records)
 {
     records = kept_by_own_log(e, records & e->batch.records & (uint16_t)~e->followed);
@@ -258,8 +263,7 @@ uint16_t asked_to_keep(const struct ledger_entry *e, uint16_t records)
     for (; other != NULL && records != 0; other = other->same_id) {
         if (other->log->cluster == e->log->cluster || other->base_offset != e->base_offset)
             continue;
-        records = other->log->is_deleted ? records & (uint16_t)~other->asked_earlier
-                                         : kept_by_own_log(other, records);
+        records = asked_to_keep_while_used(other, records);
     }
     return records;
 }

@@ -581,6 +581,22 @@ static bool is_needed_elsewhere(const struct search *s, const struct ledger_entr
     return owner != log && log->is_given_up;
 }
 
+/* An object that only another copy of the cluster has listed follows the requests of that one.
+ * Returns those of `records` that it was asked to delete. */
+static uint16_t deleted_by_other_copy(const struct search *s, const struct ledger_entry *e,
+                                      uint16_t records)
+{
+    const struct sim_object *o = s->object;
+    if (o == NULL || o->label != NULL || buckets_has_listed(e->log, o)) return 0;
+
+    for (const struct ledger_entry *x = ledger_same_id(e); x != NULL; x = x->same_id) {
+        if (x->base_offset == e->base_offset && uuid_equal(x->log->topic_id, e->log->topic_id) &&
+            buckets_has_listed(x->log, o))
+            return records & (uint16_t)~asked_to_keep_while_used(x, records);
+    }
+    return 0;
+}
+
 static enum exception find_exception(const struct search *s, const struct wanted *w)
 {
     const struct ledger_entry *e = w->entry;
@@ -601,6 +617,8 @@ static void excuse(struct search *s, struct wanted *w)
     left = ledger_excuse(e, left);
     /* The setting has asked to skip these, so the objects of the source need not stay. */
     if (!is_in_directory_of(s, e->log)) left &= (uint16_t)~e->not_downloaded;
+    uint16_t deleted = deleted_by_other_copy(s, e, left);
+    if (deleted != 0 && ledger_use(EXCEPTION_delay_passed, e, deleted)) left &= (uint16_t)~deleted;
     w->anywhere &= left;
     w->durable &= left;
     enum exception x = left != 0 ? find_exception(s, w) : EXCEPTION_NONE;

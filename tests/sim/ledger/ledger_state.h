@@ -358,8 +358,10 @@ void commits_close(struct ledger_cluster *c);
 
 /* asked.c. Returns those of the entry's `records` that must still exist. */
 uint16_t asked_to_keep(const struct ledger_entry *e, uint16_t records);
-/* The same for a mirror's files and objects outside the quarantine. What the source has deleted
- * must stay, unless the topic's own retention would delete it. */
+/* The same by its own log alone, as if nobody had deleted that. */
+uint16_t asked_to_keep_while_used(const struct ledger_entry *e, uint16_t records);
+/* As asked_to_keep(), for a mirror's files and objects outside the quarantine. What the source has
+ * deleted must stay, unless the topic's own retention would delete it. */
 uint16_t asked_to_store(const struct ledger_entry *e, uint16_t records);
 /* Returns whether a later committed record has the key of the one at this offset delta. */
 bool asked_is_replaced(const struct ledger_entry *e, uint32_t place);

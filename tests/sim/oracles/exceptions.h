@@ -66,7 +66,8 @@
     X(delay_passed, "[destroyed]", \
       "After the whole `remote.delete.delay.ms`, a cluster erases objects that it cannot know" \
       " to be needed: by a copy or the original of the cluster, by a restore in another " \
-      "cluster, or by a restored topic that a recovery of the quorum has given up.", \
+      "cluster, or by a restored topic that a recovery of the quorum has given up. After a " \
+      "takeover, it also erases what the other cluster has given up on request.", \
       "When that one has its own objects, or the recovery is undone.") \
     X(older_files, "[destroyed], [unreported]", \
       "A restore from older files gives up the later records that never reached the bucket.", \
