@@ -154,6 +154,11 @@ static enum bucket_action judge_own(const struct bucket_facts *f)
 static bool needs_own_empty(const struct bucket_facts *f)
 {
     if (f->mode != TIER_TIERED || !fits(f) || f->found->end < f->committed->end) return false;
+
+    /* The log would lose its records below that offset. Another history may have deleted others. */
+    bool is_in_log = f->local_start < f->found->end && f->found->end <= f->local_end;
+    if (is_in_log && f->match.common_end != HISTORY_SAME) return false;
+
     bool has_gap = f->local_start > f->committed->end || f->found->end > f->local_end;
     return (f->is_lost || has_gap) && agrees(f);
 }

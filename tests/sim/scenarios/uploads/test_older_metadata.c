@@ -698,14 +698,14 @@ Test(older_metadata, nor_if_a_log_that_ends_below_it_is_elected)
     expect_in_quarantine(1, log_bytes);
 }
 
-/* Only broker 0 has its 15 records. Restored controllers elect broker 1, whose retention passes
- * those offsets. The recovered metadata know nothing of that, so the start comes with a manifest.
- */
-static void expect_kept_despite_adopted_start(int restart_count)
+/* Both brokers have `shared_count` records, and only broker 0 has the next 15. Restored controllers
+ * then elect broker 1. Returns the size of the 15. */
+static uint64_t write_two_histories(int shared_count, int restart_count)
 {
     struct cluster_options o = upload_rig_options(2);
     upload_rig_open(r, &o, 1);
     upload_rig_set(r, ENABLE " min.insync.replicas=2");
+    put_keys(shared_count);
     cluster_rig_run_ms(r, 3000);
     cr_assert(sim_files_copy(controller()->node, CLUSTER_LOG_DIR, sim_files_archive(r->cluster.sim),
                              "/older", SIM_COPY_CURRENT));
@@ -713,25 +713,38 @@ static void expect_kept_despite_adopted_start(int restart_count)
     for (int i = 0; i < 3; i++) start_only(0);
     upload_rig_set(r, "min.insync.replicas=1");
     put_keys(15);
-    uint64_t log_bytes = journal_bytes_between(first()->journal, 0, 15);
+    uint64_t log_bytes = journal_bytes_between(first()->journal, shared_count, shared_count + 15);
     back_up_controller();
 
     sim_node_kill(r->cluster.brokers[0].node);
     restore_controller("/older");
     r->cluster.s3.outage = OUTAGE_NONE;
     for (int i = 0; i < restart_count; i++) start_only(1);
-    upload_rig_set(r, "min.insync.replicas=1 retention.bytes=6000");
-    put_keys(45);
-    cluster_rig_run_ms(r, OWNER_WAIT_MS);
-    int64_t start = upload_rig_tier(r, 0)->start;
-    cr_assert_gt(start, 15);
+    return log_bytes;
+}
 
+static void recover_first_history(void)
+{
     recover_quorum();
     cluster_start(controller());
     start_only(0);
     elect_unclean();
     cluster_start(&r->cluster.brokers[1]); /* It shows that the cluster owns the bucket. */
     cluster_rig_run_ms(r, OWNER_WAIT_MS);
+}
+
+/* The retention of broker 1 passes those offsets. The recovered metadata know nothing of that, so
+ * the start comes with a manifest. */
+static void expect_kept_despite_adopted_start(int restart_count)
+{
+    uint64_t log_bytes = write_two_histories(0, restart_count);
+    upload_rig_set(r, "min.insync.replicas=1 retention.bytes=6000");
+    put_keys(45);
+    cluster_rig_run_ms(r, OWNER_WAIT_MS);
+    int64_t start = upload_rig_tier(r, 0)->start;
+    cr_assert_gt(start, 15);
+
+    recover_first_history();
     cr_assert_eq(upload_rig_tier(r, 0)->start, start);
     expect_in_quarantine(0, log_bytes);
 }
@@ -744,6 +757,30 @@ Test(older_metadata, the_start_of_an_adopted_manifest_destroys_no_records_of_a_l
 Test(older_metadata, nor_those_of_an_earlier_epoch)
 {
     expect_kept_despite_adopted_start(6);
+}
+
+/* Broker 1 deletes all its records, and erases the manifest that the recovered metadata have. */
+static void expect_kept_despite_empty_manifest(int count, int restart_count)
+{
+    write_two_histories(12, restart_count);
+    upload_rig_set(r, "min.insync.replicas=1");
+    put_keys(count);
+    upload_rig_delete_records(r, 12 + count);
+    cluster_rig_run_ms(r, 4 * UPLOAD_SWEEP_MS);
+
+    recover_first_history();
+    cr_expect(journal_start(first()->journal) <= 12 && partition_log_start(first()) <= 12);
+    cr_expect(journal_assigned(first()->journal) == 27 && !partition_needs_search(first()));
+}
+
+Test(older_metadata, nor_does_an_empty_manifest_at_the_end_of_the_log)
+{
+    expect_kept_despite_empty_manifest(15, 1);
+}
+
+Test(older_metadata, nor_one_within_the_log)
+{
+    expect_kept_despite_empty_manifest(10, 6);
 }
 
 /* ---- Restored controllers elect a member of their ISR, so nothing forks. ---- */
