@@ -107,7 +107,10 @@ static bool maybe_reset_for_download(struct partition *p)
  * history may have deleted other records at those offsets, and nothing is left to compare. */
 static bool may_have_adopted_start(const struct partition *p)
 {
-    return p->tier.takeover != 0 || p->tier.committed->check_epoch != 0;
+    if (p->tier.takeover != 0 || partition_unreconciled_from(p) < journal_assigned(p->journal))
+        return true;
+    /* Only a recovery of the quorum loses a history of this cluster. */
+    return p->tier.committed->check_epoch != 0 && meta_last_recovery(p->host->image) != NULL;
 }
 
 /* A reset keeps all records that are not deleted, because the bucket may have other ones or have

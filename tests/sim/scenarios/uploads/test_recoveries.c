@@ -579,3 +579,24 @@ Test(recoveries, a_lost_page_that_stops_a_rewind_is_uploaded_again)
     rewind_bucket(10);
     cr_expect_eq(upload_rig_committed(r, 0).record_count, 10);
 }
+
+/* The follower is elected before it can apply the start, which lies above its log. */
+Test(recoveries, an_unclean_election_brings_no_expired_records_into_the_quarantine)
+{
+    open_with(2, ENABLE " min.insync.replicas=1 unclean.leader.election.enable=true");
+    upload_rig_fill(r, 0, 15);
+    uint32_t follower = 1 - r->leader;
+    sim_node_kill(r->cluster.brokers[follower].node);
+    AWAIT(first()->replica.isr.count == 1);
+    upload_rig_fill(r, 0, 30);
+    upload_rig_set(r, "retention.bytes=6000");
+    AWAIT(tier()->start == 30);
+    sim_node_kill(r->cluster.brokers[r->leader].node);
+    cluster_rig_run_ms(r, 15000);
+
+    start_broker(follower);
+    AWAIT(has_leader() && tier()->check_epoch == 0);
+    cr_assert_eq(journal_start(first()->journal), 40);
+    struct fs *fs = sim_node_fs(r->cluster.brokers[follower].node);
+    cr_expect_eq(quarantined_in(fs, CLUSTER_LOG_DIR, ".log").size_bytes, 0);
+}
