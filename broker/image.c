@@ -27,7 +27,6 @@
 #include "broker/state/directory_users.h"
 #include "broker/state/preferences.h"
 #include "broker/telemetry/telemetry.h"
-#include "broker/tier/backups.h"
 #include "broker/unused_configs.h"
 #include "common/base/check.h"
 #include "common/base/hash_table.h"
@@ -297,7 +296,8 @@ static void sync_cordons(struct shard *s)
     }
 }
 
-static void sync_all(struct shard *s)
+/* `before` is the image that a snapshot has replaced, or NULL. */
+static void sync_all(struct shard *s, const struct meta_image *before)
 {
     sync_cordons(s);
     /* Deletions come first: a new topic may have the same name. */
@@ -307,7 +307,12 @@ static void sync_all(struct shard *s)
         if (meta_topic_by_id(&s->image, p->key.topic_id) == NULL) delete_replica(s, p);
     }
     struct meta_topic *topic, *next;
-    HASH_ITER(by_id, s->image.topics_by_id, topic, next) sync_topic(s, topic);
+    HASH_ITER(by_id, s->image.topics_by_id, topic, next)
+    {
+        s->is_restoring = before != NULL && meta_deleted_find(before, topic->id) != NULL;
+        sync_topic(s, topic);
+    }
+    s->is_restoring = false;
 }
 
 /* Returns whether a deleted topic of this name can be restored (deleted_replicas.h). */
@@ -372,7 +377,7 @@ static bool become_current(struct shard *s)
     metadata_copy_begin(s, relation);
     s->is_becoming_current = true;
     deleted_replicas_sweep(s);
-    sync_all(s);
+    sync_all(s, NULL);
     s->is_becoming_current = false;
     handle_unopened_directories(s);
     surplus_replicas_begin(s);
@@ -408,8 +413,7 @@ static uint32_t *count_deleted(const struct shard *s, const struct meta_batch *b
         bool is_final = r->kind == META_TOPIC_DELETED;
         if (!is_final && r->kind != META_TOPIC_SOFT_DELETED) continue;
         struct uuid id = is_final ? r->topic_deleted.id : r->topic_soft_deleted.id;
-        const struct meta_deleted *x = meta_deleted_find(&s->image, id);
-        const struct meta_topic *t = x != NULL ? x->topic : meta_topic_by_id(&s->image, id);
+        const struct meta_topic *t = meta_kept_find(&s->image, id).topic;
         if (t == NULL) continue;
         if (counts == NULL) counts = zeroed(batch->count * sizeof *counts);
         counts[i] = t->partition_count;
@@ -431,6 +435,14 @@ static void before_records(struct shard *s, const struct meta_batch *batch)
         else if (x != NULL)
             deleted_replicas_remove(s, id, t->name, 0, t->partition_count);
     }
+}
+
+static void on_soft_deleted(struct shard *s, struct uuid topic_id, uint32_t partition_count)
+{
+    struct meta_kept after = meta_kept_find(&s->image, topic_id);
+    if (after.is_deleted)
+        services_on_topic_soft_deleted(s, (struct meta_kept){after.topic, false}, after);
+    delete_topic_replicas(s, topic_id, partition_count);
 }
 
 static void on_tier(struct shard *s, const struct meta_record *record)
@@ -462,7 +474,8 @@ static void on_mirror(struct shard *s, const struct meta_record *record, bool ha
     if (topic != NULL) sync_topic(s, topic);
 }
 
-/* Updates the local partitions after the record's batch has been applied. */
+/* Updates the local partitions after the record's batch has been applied. A snapshot must have the
+ * same effects: see image_on_snapshot(). */
 static void on_record(struct shard *s, const struct meta_record *record, bool has_new_config,
                       uint32_t deleted_count)
 {
@@ -478,7 +491,7 @@ static void on_record(struct shard *s, const struct meta_record *record, bool ha
             return;
         }
         if (record->config.type == 4) {
-            sync_all(s); /* A cluster default may affect every topic. */
+            sync_all(s, NULL); /* A cluster default may affect every topic. */
             if (record->config.value.data != NULL)
                 unused_configs_log(s, record->config.name, record->config.key);
             return;
@@ -491,8 +504,7 @@ static void on_record(struct shard *s, const struct meta_record *record, bool ha
         delete_topic_replicas(s, record->topic_deleted.id, deleted_count);
         return;
     case META_TOPIC_SOFT_DELETED:
-        services_on_topic_soft_deleted(s, record->topic_soft_deleted.id);
-        delete_topic_replicas(s, record->topic_soft_deleted.id, deleted_count);
+        on_soft_deleted(s, record->topic_soft_deleted.id, deleted_count);
         return;
     case META_TOPIC_RESTORED:
         topic = meta_topic_by_id(&s->image, record->topic_restored.id);
@@ -683,6 +695,37 @@ static bool check_snapshot(struct shard *s, const struct meta_image *image)
     return false;
 }
 
+static void report_if_gone(struct shard *s, const struct meta_image *next, struct uuid topic_id)
+{
+    if (meta_kept_find(next, topic_id).topic == NULL) services_on_topic_deleted(s, topic_id);
+}
+
+/* A topic may have been deleted and restored many times. The epochs of its partitions show that. */
+static void report_kept(struct shard *s, struct meta_kept after)
+{
+    struct meta_kept before = meta_kept_find(&s->image, after.topic->id);
+    int64_t known = meta_kept_deleted_epochs(before, 0);
+    if (meta_kept_deleted_epochs(after, 0) > known)
+        services_on_topic_soft_deleted(s, before, after);
+
+    int64_t restored_epoch = meta_kept_deleted_epochs((struct meta_kept){after.topic, false}, 0);
+    int64_t known_restored = meta_kept_deleted_epochs((struct meta_kept){before.topic, false}, 0);
+    if (restored_epoch > known_restored) services_on_topic_restored(s, after.topic->name);
+}
+
+/* Tells the services what the decisions between the image and the snapshot would have. */
+static void report_topics(struct shard *s, const struct meta_image *next)
+{
+    const struct meta_topic *t;
+    const struct meta_deleted *x;
+    for (t = s->image.topics_by_id; t != NULL; t = t->by_id.next) report_if_gone(s, next, t->id);
+    for (x = s->image.deleted; x != NULL; x = x->hh.next) report_if_gone(s, next, x->id);
+    for (t = next->topics_by_id; t != NULL; t = t->by_id.next)
+        report_kept(s, (struct meta_kept){t, false});
+    for (x = next->deleted; x != NULL; x = x->hh.next)
+        report_kept(s, (struct meta_kept){x->topic, true});
+}
+
 void image_on_snapshot(struct shard *s, struct post_snapshot *post)
 {
     struct meta_image image = {0};
@@ -699,21 +742,21 @@ void image_on_snapshot(struct shard *s, struct post_snapshot *post)
         meta_image_close(&image);
         return;
     }
-    uint64_t term = s->image.term;
     metadata_copy_on_change(s, NULL);
-    backups_on_snapshot(&s->host, &image);
-    meta_image_close(&s->image);
+    report_topics(s, &image);
+    struct meta_image before = s->image;
     s->image = image;
     s->roles_index = image.index;
     if (!become_current(s) && s->is_current) {
         for (struct partition *p = s->partitions; p != NULL; p = p->hh.next)
             removal_on_late_metadata(p);
         deleted_replicas_sweep(s);
-        sync_all(s);
+        sync_all(s, &before);
         unused_configs_log_all(s);
         telemetry_on_new_image(s);
     }
-    note_term(s, term);
+    note_term(s, before.term);
+    meta_image_close(&before);
     note_self(s);
     copy_voters(s, &post->voters);
     post->isr_missing_count = isr_missing_count(s);

@@ -46,7 +46,6 @@ struct service {
     bool (*on_event)(struct shard *s, const struct env_event *e);
     void (*on_image)(struct shard *s);
     void (*on_topic_deleted)(struct shard *s, struct uuid topic_id);
-    void (*on_topic_soft_deleted)(struct shard *s, const struct meta_topic *topic);
     void (*on_probe)(struct shard *s, const struct metrics_report *report);
     /* For a service with requests of its own. `serve` is its part of services_run(). */
     bool (*serve)(struct shard *s, uint64_t *next_ms);
@@ -373,11 +372,6 @@ static void close_transactions(struct shard *s)
     transactions_close(&s->transactions);
 }
 
-static void on_transactions_soft_deleted(struct shard *s, const struct meta_topic *topic)
-{
-    outcomes_on_topic_soft_deleted(&s->transactions, topic);
-}
-
 static void on_transactions_topic_deleted(struct shard *s, struct uuid topic_id)
 {
     outcomes_on_topic_deleted(&s->transactions, topic_id);
@@ -650,7 +644,6 @@ static const struct service SERVICES[] = {
     {
         .open = open_transactions,
         .close = close_transactions,
-        .on_topic_soft_deleted = on_transactions_soft_deleted,
         .on_topic_deleted = on_transactions_topic_deleted,
         .on_probe = on_transactions_probe,
         .coordinators = transactions_of,
@@ -753,15 +746,10 @@ void services_on_topic_restored(struct shard *s, const char *topic)
     transactions_on_topic_restored(&s->transactions, topic);
 }
 
-void services_on_topic_soft_deleted(struct shard *s, struct uuid topic_id)
+void services_on_topic_soft_deleted(struct shard *s, struct meta_kept before,
+                                    struct meta_kept after)
 {
-    const struct meta_deleted *deleted = meta_deleted_find(&s->image, topic_id);
-    if (deleted == NULL) return;
-
-    EACH_SERVICE_BACKWARD (i) {
-        if (SERVICES[i].on_topic_soft_deleted != NULL)
-            SERVICES[i].on_topic_soft_deleted(s, deleted->topic);
-    }
+    outcomes_on_topic_soft_deleted(&s->transactions, before, after);
 }
 
 void services_on_probe(struct shard *s, const struct metrics_report *report)

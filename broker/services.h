@@ -31,10 +31,13 @@ bool services_on_event(struct shard *s, const struct env_event *e); /* Of a conn
 /* A partition's role, epoch or state has changed, or its disk was full. */
 void services_on_moved(struct shard *s, struct partition *p);
 
-/* Once in a turn that has applied metadata. The others are called while they are applied. */
+/* Once in a turn that has applied metadata. */
 void services_on_image(struct shard *s);
+
+/* The shard's image is that after the decision, or that before the snapshot. */
 void services_on_topic_deleted(struct shard *s, struct uuid topic_id);
-void services_on_topic_soft_deleted(struct shard *s, struct uuid topic_id);
+void services_on_topic_soft_deleted(struct shard *s, struct meta_kept before,
+                                    struct meta_kept after);
 void services_on_topic_restored(struct shard *s, const char *topic);
 
 /* The link asks for the metrics. Before metrics_collect(). */

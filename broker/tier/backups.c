@@ -60,7 +60,7 @@ struct tier_backup {
     /* An active request owns these. */
     struct remote_dir dir;
     struct backup_name name;
-    struct backup_name highest; /* In the last listing. */
+    struct backup_name highest;     /* In the last listing. */
     int64_t earliest_ms, latest_ms; /* common/wall_clock.h */
     struct backup_draft draft;
     bool is_finished;
@@ -412,22 +412,6 @@ void backups_on_topic_deleted(struct partition_host *host, struct uuid topic_id)
 {
     struct tier_backup *b = host->tier.backup;
     if (b != NULL) leftovers_on_deleted(b->leftovers, topic_id);
-}
-
-static void note_if_gone(struct partition_host *host, const struct meta_image *next, struct uuid id)
-{
-    if (meta_topic_by_id(next, id) == NULL && meta_deleted_find(next, id) == NULL)
-        backups_on_topic_deleted(host, id);
-}
-
-void backups_on_snapshot(struct partition_host *host, const struct meta_image *next)
-{
-    if (host->tier.backup == NULL) return;
-
-    for (const struct meta_topic *t = host->image->topics_by_id; t != NULL; t = t->by_id.next)
-        note_if_gone(host, next, t->id);
-    for (const struct meta_deleted *x = host->image->deleted; x != NULL; x = x->hh.next)
-        note_if_gone(host, next, x->id);
 }
 
 void backups_open(struct partition_host *host, struct calls *calls)

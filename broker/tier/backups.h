@@ -36,9 +36,6 @@ uint32_t backups_last_copy_count(const struct partition_host *host);
 /* The deletion is final. */
 void backups_on_topic_deleted(struct partition_host *host, struct uuid topic_id);
 
-/* `next` is a later image of the same log, and is about to replace the current one. */
-void backups_on_snapshot(struct partition_host *host, const struct meta_image *next);
-
 struct calls;
 void backups_open(struct partition_host *host, struct calls *calls);
 void backups_close(struct partition_host *host);

@@ -12,8 +12,8 @@
 struct unmarked {
     struct uuid topic_id;
     int32_t partition;
-    /* The leader epochs since the topic was created or last restored. */
-    int32_t first_leader_epoch, last_leader_epoch;
+    /* The leader epochs that the deletion has ended. */
+    int64_t first_leader_epoch, last_leader_epoch;
     int16_t epoch;        /* Of the transaction's batches, ... */
     int16_t marker_epoch; /* ... and of its markers. */
     enum txn_answer answer;
@@ -56,7 +56,7 @@ static void remove_producer(struct transactions *ts, struct unmarked_producer *u
 }
 
 static void add_unmarked(struct transactions *ts, const struct txn_metadata *m,
-                         const struct meta_topic *topic, int32_t number)
+                         struct meta_kept before, struct meta_kept after, int32_t number)
 {
     struct unmarked_producer *u = find_producer(ts, m->producer_id);
     if (u == NULL) {
@@ -66,22 +66,23 @@ static void add_unmarked(struct transactions *ts, const struct txn_metadata *m,
     }
     u->items = grow_to(u->items, &u->capacity, u->count + 1, sizeof *u->items);
     u->items[u->count++] = (struct unmarked){
-        .topic_id = topic->id,
+        .topic_id = after.topic->id,
         .partition = number,
-        .first_leader_epoch = topic->partitions[number].restored_epoch,
-        .last_leader_epoch = topic->partitions[number].leader_epoch,
+        .first_leader_epoch = meta_kept_deleted_epochs(before, (uint32_t)number),
+        .last_leader_epoch = meta_kept_deleted_epochs(after, (uint32_t)number) - 1,
         .epoch = txn_batch_epoch(m),
         .marker_epoch = m->epoch,
         .answer = answer_of(m),
     };
 }
 
-static void note_topic(const struct txn_entry *e, const struct meta_topic *topic)
+static void note_topic(const struct txn_entry *e, struct meta_kept before, struct meta_kept after)
 {
+    const struct meta_topic *topic = after.topic;
     for (const struct txn_partition *p = e->core.partitions.all; p != NULL; p = p->hh.next) {
         if (p->is_new || (uint32_t)p->number >= topic->partition_count) continue;
         if (slice_equal(txn_partition_topic(p), slice_of_text(topic->name)))
-            add_unmarked(e->coordinator->host, &e->core.current, topic, p->number);
+            add_unmarked(e->coordinator->host, &e->core.current, before, after, p->number);
     }
 }
 
@@ -107,17 +108,19 @@ void outcomes_on_entry_loaded(const struct txn_entry *e)
 
     const struct meta_deleted *x = e->coordinator->host->image->deleted;
     for (; x != NULL; x = x->hh.next) {
-        if (means_topic(e, x)) note_topic(e, x->topic);
+        if (means_topic(e, x))
+            note_topic(e, (struct meta_kept){x->topic, false}, (struct meta_kept){x->topic, true});
     }
 }
 
-void outcomes_on_topic_soft_deleted(struct transactions *ts, const struct meta_topic *topic)
+void outcomes_on_topic_soft_deleted(struct transactions *ts, struct meta_kept before,
+                                    struct meta_kept after)
 {
     const struct txn_coordinator *c = (const void *)ts->base.table;
     for (; c != NULL; c = c->base.hh.next) {
         if (c->base.state != COORDINATOR_ACTIVE) continue;
         for (const struct txn_entry *e = c->entries; e != NULL; e = e->hh.next)
-            note_topic(e, topic);
+            note_topic(e, before, after);
     }
 }
 

@@ -28,8 +28,9 @@ void outcomes_on_record(struct txn_entry *e, const struct txn_metadata *before,
 void outcomes_on_entry_loaded(const struct txn_entry *e);
 void outcomes_on_entry_removed(const struct txn_entry *e);
 
-/* The topic is deleted, and can be restored. */
-void outcomes_on_topic_soft_deleted(struct transactions *ts, const struct meta_topic *topic);
+/* The topic was deleted between two images. It can be restored, or already is. */
+void outcomes_on_topic_soft_deleted(struct transactions *ts, struct meta_kept before,
+                                    struct meta_kept after);
 void outcomes_on_topic_deleted(struct transactions *ts, struct uuid topic_id);
 
 void outcomes_close(struct transactions *ts);

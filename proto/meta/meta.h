@@ -717,6 +717,16 @@ struct meta_topic *meta_topic_by_id(const struct meta_image *image, struct uuid 
 struct meta_partition *meta_partition_find(const struct meta_image *image, struct uuid topic_id,
                                            int32_t partition);
 struct meta_deleted *meta_deleted_find(const struct meta_image *image, struct uuid topic_id);
+
+/* A topic that exists or can be restored. */
+struct meta_kept {
+    const struct meta_topic *topic; /* NULL: the image has neither. */
+    bool is_deleted;
+};
+struct meta_kept meta_kept_find(const struct meta_image *image, struct uuid topic_id);
+/* Returns the first leader epoch after the last deletion of the topic. 0: there was none. */
+int64_t meta_kept_deleted_epochs(struct meta_kept kept, uint32_t partition);
+
 struct meta_mirror *meta_mirror_by_name(const struct meta_image *image, struct slice name);
 struct meta_mirror *meta_mirror_by_id(const struct meta_image *image, struct uuid id);
 

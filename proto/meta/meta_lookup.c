@@ -86,6 +86,20 @@ struct meta_deleted *meta_deleted_find(const struct meta_image *image, struct uu
     return deleted;
 }
 
+struct meta_kept meta_kept_find(const struct meta_image *image, struct uuid topic_id)
+{
+    const struct meta_deleted *x = meta_deleted_find(image, topic_id);
+    return (struct meta_kept){x != NULL ? x->topic : meta_topic_by_id(image, topic_id), x != NULL};
+}
+
+int64_t meta_kept_deleted_epochs(struct meta_kept kept, uint32_t partition)
+{
+    if (kept.topic == NULL || partition >= kept.topic->partition_count) return 0;
+
+    const struct meta_partition *p = &kept.topic->partitions[partition];
+    return kept.is_deleted ? (int64_t)p->leader_epoch + 1 : p->restored_epoch;
+}
+
 const struct meta_known_feature META_FEATURES[META_FEATURE_COUNT] = {
     {META_FEATURE_METADATA, META_LEVEL, 0},
     {META_FEATURE_GROUPS, META_GROUPS_LEVEL, 0},

@@ -1,17 +1,20 @@
-/* Groups and mirrors follow each change of the topics, whether a decision or a snapshot has it. */
+/* The broker follows each change of the topics, whether a decision or a snapshot has it. */
 #include <criterion/criterion.h>
 
 #include "broker/mirror/fetch/types.h"
+#include "broker/share/state/coordinator.h"
 #include "broker/state/state.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/meta/topic_names.h"
 #include "proto/msg/groups/consumer_group_heartbeat.h"
+#include "proto/msg/groups/offset_commit.h"
+#include "proto/msg/share/share_state.h"
 #include "tests/sim/scenarios/broker_rig.h"
 
 #define TEXT slice_of_text
 #define MIRROR_ID ((struct uuid){{7}})
 
-enum { OFFSETS_ID = 2, OLD_ID, NEW_ID };
+enum { OFFSETS_ID = 2, OLD_ID, NEW_ID, STATES_ID };
 
 static struct rig rig;
 static int32_t member_epoch;
@@ -48,7 +51,7 @@ static void set_feature(const char *name, int32_t level)
 
 static void begin(void)
 {
-    rig_open(&rig, 1, 1);
+    rig_open_with_two_dirs(&rig, 1, 1);
     set_feature(META_FEATURE_METADATA, META_LEVEL_MIRROR);
     set_feature(META_FEATURE_GROUPS, META_GROUPS_LEVEL);
     create_topic(OFFSETS_ID, OFFSETS_TOPIC);
@@ -112,6 +115,75 @@ Test(broker_topics, a_group_gets_a_topic_that_a_snapshot_replaces)
                                 partition_of(NEW_ID, 0)};
     rig_apply_by_snapshot(&rig, all, 3);
     expect_assignment(NEW_ID, 1);
+}
+
+static void purge_by_snapshot(uint8_t id)
+{
+    struct meta_record purge = {META_TOPIC_DELETED, .topic_deleted = {{{id}}}};
+    rig_apply_by_snapshot(&rig, &purge, 1);
+    rig_run_ms(&rig, 200);
+}
+
+Test(broker_topics, offsets_go_with_a_topic_that_a_snapshot_lacks)
+{
+    struct offset_commit_request_partition p = {.committed_offset = 1};
+    struct offset_commit_request_topic t = {.name = TEXT("a"), .partitions = {&p, 1}};
+    struct offset_commit_request q = {
+        .group_id = TEXT("g"), .generation_id_or_member_epoch = -1, .topics = {&t, 1}};
+    (void)rig_answer(&rig, rig_send(&rig, KAFKA_API_OFFSET_COMMIT, 8, &q), KAFKA_API_OFFSET_COMMIT,
+                     8);
+    const struct group_entry *e = group_coordinator_of(rig.shards[0]->groups.base.table)->entries;
+    rig_apply_by_snapshot(&rig, (struct meta_record[]){deletion_of(OLD_ID)}, 1);
+    rig_run_ms(&rig, 200);
+    cr_assert_not_null(e->offsets.topics);
+
+    purge_by_snapshot(OLD_ID);
+    cr_expect_null(e->offsets.topics);
+}
+
+Test(broker_topics, so_do_share_states)
+{
+    set_feature(META_FEATURE_SHARE, 1);
+    create_topic(STATES_ID, SHARE_STATE_TOPIC);
+    rig_run_ms(&rig, 200);
+    struct share_initialize_topic t = {{{OLD_ID}},
+                                       {&(struct share_initialize_partition){0, 1, 0}, 1}};
+    struct share_initialize_request q = {TEXT("g"), {&t, 1}};
+    (void)rig_answer(&rig, rig_send(&rig, KAFKA_API_SHARE_INITIALIZE, 0, &q),
+                     KAFKA_API_SHARE_INITIALIZE, 0);
+    rig_apply_by_snapshot(&rig, (struct meta_record[]){deletion_of(OLD_ID)}, 1);
+    rig_run_ms(&rig, 200);
+    cr_assert_gt(share_states_bytes(rig.shards[0]->share_states), 0);
+
+    purge_by_snapshot(OLD_ID);
+    cr_expect_eq(share_states_bytes(rig.shards[0]->share_states), 0);
+}
+
+/* As after a start, the broker has never opened the replica of the deleted topic. */
+static void expect_no_empty_replica(void (*apply)(struct rig *, struct meta_record *, uint32_t))
+{
+    struct meta_record past[] = {topic_of(NEW_ID, "b"), partition_of(NEW_ID, 0),
+                                 deletion_of(NEW_ID)};
+    rig_apply_by_snapshot(&rig, past, 3);
+    rig.shards[0]->host.dirs[1].is_offline = true;
+    struct meta_record all[] = {{META_TOPIC_RESTORED, .topic_restored = {.id = {{NEW_ID}}}},
+                                partition_of(NEW_ID, 0),
+                                topic_of(STATES_ID, "new"),
+                                partition_of(STATES_ID, 0)};
+    all[1].partition.leader_epoch = all[1].partition.partition_epoch = 1;
+    apply(&rig, all, 4);
+    cr_expect_eq(shard_partition(rig.shards[0], (struct uuid){{NEW_ID}}, 0)->dir, DIR_NONE);
+    cr_expect_eq(shard_partition(rig.shards[0], (struct uuid){{STATES_ID}}, 0)->dir, 0);
+}
+
+Test(broker_topics, a_restored_replica_may_be_in_an_offline_directory)
+{
+    expect_no_empty_replica(rig_apply);
+}
+
+Test(broker_topics, also_if_a_snapshot_restores_it)
+{
+    expect_no_empty_replica(rig_apply_by_snapshot);
 }
 
 static struct meta_record setting_of(const char *key, const char *value)

@@ -1,6 +1,7 @@
 /* Transactions whose marker a partition lacks (DESIGN 6.17), on one broker. The topic t has the
  * records. A truncation stands for a loss, and a new leader epoch for a failover. */
 #include <criterion/criterion.h>
+#include <string.h>
 
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/storage/executor.h"
@@ -68,25 +69,53 @@ static void create_topic(const char *name, uint8_t id)
     decide(records, 2);
 }
 
-static void delete_topic(struct uuid id)
+static struct meta_record deletion_of(struct uuid id)
 {
     struct meta_record r = {.kind = META_TOPIC_SOFT_DELETED};
     r.topic_soft_deleted.id = id;
     r.topic_soft_deleted.wall_ms = SIM_WALL_START_MS + (int64_t)(sim_now_us(rig.sim) / 1000) + 1;
     r.topic_soft_deleted.due_ms = INT64_MAX;
+    return r;
+}
+
+static void delete_topic(struct uuid id)
+{
+    struct meta_record r = deletion_of(id);
     decide(&r, 1);
 }
 
-static void restore_topic(void)
+static void fill_restore(struct meta_record records[static 1 + RIG_PARTITIONS])
 {
-    struct meta_record records[1 + RIG_PARTITIONS] = {{.kind = META_TOPIC_RESTORED}};
-    records[0].topic_restored.id = rig.topic_id;
+    records[0] = (struct meta_record){META_TOPIC_RESTORED, .topic_restored = {.id = rig.topic_id}};
     last_epoch++;
     for (int32_t i = 0; i < RIG_PARTITIONS; i++) {
         records[1 + i] = leadership(rig.topic_id, last_epoch);
         records[1 + i].partition.partition = i;
     }
+}
+
+static void restore_topic(void)
+{
+    struct meta_record records[1 + RIG_PARTITIONS];
+    fill_restore(records);
     decide(records, 1 + RIG_PARTITIONS);
+}
+
+/* One snapshot has these decisions about t: 'd' deletes it, and 'r' restores it. */
+static void send_snapshot(const char *steps)
+{
+    struct meta_record records[4 * (1 + RIG_PARTITIONS)];
+    uint32_t count = 0;
+    for (; *steps != 0; steps++) {
+        if (*steps == 'd') {
+            records[count++] = deletion_of(rig.topic_id);
+        } else {
+            fill_restore(&records[count]);
+            count += 1 + RIG_PARTITIONS;
+        }
+    }
+    rig_apply_by_snapshot(&rig, records, count);
+    rig_run_ms(&rig, SETTLE_MS);
 }
 
 static void fail_over_coordinator(void)
@@ -326,6 +355,56 @@ Test(restored_topic, an_ongoing_transaction_is_aborted)
         cr_expect_neq(try_end(&c, COMMITTED)->error_code, KAFKA_NONE);
         rig_close(&rig);
     }
+}
+
+Test(restored_topic, so_it_is_after_a_snapshot)
+{
+    const char *const cases[] = {"r", "dr", "drdr", "drd", "rd"};
+    for (size_t i = 0; i < 2 * sizeof cases / sizeof cases[0]; i++) {
+        const char *steps = cases[i / 2];
+        int version = 1 + (int)(i % 2);
+        open_rig();
+        struct client c = start("a", version);
+        cr_assert_eq(write_record(&c), 0);
+        if (steps[0] == 'r') delete_topic(rig.topic_id);
+        send_snapshot(steps);
+        cr_expect_neq(try_end(&c, COMMITTED)->error_code, KAFKA_NONE, "%s, %d", steps, version);
+        if (steps[strlen(steps) - 1] == 'd') restore_topic();
+        rig_run_ms(&rig, SETTLE_MS);
+        cr_expect_eq(outcome_at(0), ABORTED, "%s, %d", steps, version);
+        rig_close(&rig);
+    }
+}
+
+Test(restored_topic, a_deletion_in_a_snapshot_keeps_the_outcome)
+{
+    EACH_VERSION
+    {
+        open_rig();
+        struct client c = start("a", version);
+        cr_assert_eq(write_record(&c), 0);
+        send_snapshot("d");
+        end(&c, COMMITTED);
+        run_elsewhere(&c, ABORTED);
+        restore_topic();
+        cr_expect_eq(outcome_at(0), COMMITTED, "version %d", version);
+        rig_close(&rig);
+    }
+}
+
+Test(restored_topic, a_snapshot_does_not_repeat_what_is_known)
+{
+    open_rig();
+    struct client c = start("a", 1);
+    delete_topic(rig.topic_id);
+    restore_topic();
+    cr_assert_eq(write_record(&c), 0);
+    struct meta_record other = deletion_of(id_of(OTHER_ID));
+    rig_apply_by_snapshot(&rig, &other, 1);
+    rig_run_ms(&rig, SETTLE_MS);
+    end(&c, COMMITTED);
+    cr_expect_eq(outcome_at(0), COMMITTED);
+    rig_close(&rig);
 }
 
 Test(restored_topic, a_transaction_in_a_newer_topic_of_that_name_decides_nothing)
