@@ -700,10 +700,23 @@ static void report_if_gone(struct shard *s, const struct meta_image *next, struc
     if (meta_kept_find(next, topic_id).topic == NULL) services_on_topic_deleted(s, topic_id);
 }
 
-/* A topic may have been deleted and restored many times. The epochs of its partitions show that. */
-static void report_kept(struct shard *s, struct meta_kept after)
+/* Reports the final deletions, if the snapshot proves them (see check_snapshot()). They may be from
+ * before a takeover of the bucket, so the image is still the old one (leftovers.h, rule 2). */
+static void report_gone_topics(struct shard *s, const struct meta_image *next)
 {
-    struct meta_kept before = meta_kept_find(&s->image, after.topic->id);
+    struct meta_position position = meta_position_of(&s->image);
+    if (meta_relation_to(next, &position) != META_CONTAINS) return;
+
+    for (const struct meta_topic *t = s->image.topics_by_id; t != NULL; t = t->by_id.next)
+        report_if_gone(s, next, t->id);
+    for (const struct meta_deleted *x = s->image.deleted; x != NULL; x = x->hh.next)
+        report_if_gone(s, next, x->id);
+}
+
+/* A topic may have been deleted and restored many times. The epochs of its partitions show that. */
+static void report_kept(struct shard *s, const struct meta_image *old, struct meta_kept after)
+{
+    struct meta_kept before = meta_kept_find(old, after.topic->id);
     int64_t known = meta_kept_deleted_epochs(before, 0);
     if (meta_kept_deleted_epochs(after, 0) > known)
         services_on_topic_soft_deleted(s, before, after);
@@ -713,17 +726,13 @@ static void report_kept(struct shard *s, struct meta_kept after)
     if (restored_epoch > known_restored) services_on_topic_restored(s, after.topic->name);
 }
 
-/* Tells the services what the decisions between the image and the snapshot would have. */
-static void report_topics(struct shard *s, const struct meta_image *next)
+/* Reports the other deletions since the image `old`, and the restores. */
+static void report_kept_topics(struct shard *s, const struct meta_image *old)
 {
-    const struct meta_topic *t;
-    const struct meta_deleted *x;
-    for (t = s->image.topics_by_id; t != NULL; t = t->by_id.next) report_if_gone(s, next, t->id);
-    for (x = s->image.deleted; x != NULL; x = x->hh.next) report_if_gone(s, next, x->id);
-    for (t = next->topics_by_id; t != NULL; t = t->by_id.next)
-        report_kept(s, (struct meta_kept){t, false});
-    for (x = next->deleted; x != NULL; x = x->hh.next)
-        report_kept(s, (struct meta_kept){x->topic, true});
+    for (const struct meta_topic *t = s->image.topics_by_id; t != NULL; t = t->by_id.next)
+        report_kept(s, old, (struct meta_kept){t, false});
+    for (const struct meta_deleted *x = s->image.deleted; x != NULL; x = x->hh.next)
+        report_kept(s, old, (struct meta_kept){x->topic, true});
 }
 
 void image_on_snapshot(struct shard *s, struct post_snapshot *post)
@@ -743,7 +752,7 @@ void image_on_snapshot(struct shard *s, struct post_snapshot *post)
         return;
     }
     metadata_copy_on_change(s, NULL);
-    report_topics(s, &image);
+    report_gone_topics(s, &image);
     struct meta_image before = s->image;
     s->image = image;
     s->roles_index = image.index;
@@ -752,6 +761,7 @@ void image_on_snapshot(struct shard *s, struct post_snapshot *post)
             removal_on_late_metadata(p);
         deleted_replicas_sweep(s);
         sync_all(s, &before);
+        report_kept_topics(s, &before);
         unused_configs_log_all(s);
         telemetry_on_new_image(s);
     }

@@ -36,6 +36,8 @@ void services_on_image(struct shard *s);
 
 /* The shard's image is that after the decision, or that before the snapshot. */
 void services_on_topic_deleted(struct shard *s, struct uuid topic_id);
+
+/* The shard's image is that after the decision or the snapshot. */
 void services_on_topic_soft_deleted(struct shard *s, struct meta_kept before,
                                     struct meta_kept after);
 void services_on_topic_restored(struct shard *s, const char *topic);

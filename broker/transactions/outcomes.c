@@ -113,12 +113,21 @@ void outcomes_on_entry_loaded(const struct txn_entry *e)
     }
 }
 
+/* A coordinator ends only after all metadata of the turn are applied. Its successor may have had
+ * later transactions by the time of the deletion, and a note would decide them. */
+static bool is_replaced(const struct txn_coordinator *c)
+{
+    const struct meta_partition *state =
+        meta_partition_find(c->host->image, c->base.key.topic_id, c->base.key.partition);
+    return state == NULL || state->leader_epoch != c->base.leader_epoch;
+}
+
 void outcomes_on_topic_soft_deleted(struct transactions *ts, struct meta_kept before,
                                     struct meta_kept after)
 {
     const struct txn_coordinator *c = (const void *)ts->base.table;
     for (; c != NULL; c = c->base.hh.next) {
-        if (c->base.state != COORDINATOR_ACTIVE) continue;
+        if (c->base.state != COORDINATOR_ACTIVE || is_replaced(c)) continue;
         for (const struct txn_entry *e = c->entries; e != NULL; e = e->hh.next)
             note_topic(e, before, after);
     }

@@ -117,14 +117,16 @@ Test(broker_topics, a_group_gets_a_topic_that_a_snapshot_replaces)
     expect_assignment(NEW_ID, 1);
 }
 
-static void purge_by_snapshot(uint8_t id)
+/* Only the ID of the term proves that the snapshot contains the broker's image. */
+static void purge_by_snapshot(uint8_t id, bool has_proof)
 {
+    if (has_proof) rig_apply(&rig, &(struct meta_record){META_NOOP, .noop = {7, 1}}, 1);
     struct meta_record purge = {META_TOPIC_DELETED, .topic_deleted = {{{id}}}};
     rig_apply_by_snapshot(&rig, &purge, 1);
     rig_run_ms(&rig, 200);
 }
 
-Test(broker_topics, offsets_go_with_a_topic_that_a_snapshot_lacks)
+static const struct group_entry *commit_and_delete_topic(void)
 {
     struct offset_commit_request_partition p = {.committed_offset = 1};
     struct offset_commit_request_topic t = {.name = TEXT("a"), .partitions = {&p, 1}};
@@ -136,8 +138,20 @@ Test(broker_topics, offsets_go_with_a_topic_that_a_snapshot_lacks)
     rig_apply_by_snapshot(&rig, (struct meta_record[]){deletion_of(OLD_ID)}, 1);
     rig_run_ms(&rig, 200);
     cr_assert_not_null(e->offsets.topics);
+    return e;
+}
 
-    purge_by_snapshot(OLD_ID);
+Test(broker_topics, a_snapshot_without_proof_deletes_no_offsets)
+{
+    const struct group_entry *e = commit_and_delete_topic();
+    purge_by_snapshot(OLD_ID, false);
+    cr_expect_not_null(e->offsets.topics);
+}
+
+Test(broker_topics, offsets_go_with_a_topic_that_a_snapshot_lacks)
+{
+    const struct group_entry *e = commit_and_delete_topic();
+    purge_by_snapshot(OLD_ID, true);
     cr_expect_null(e->offsets.topics);
 }
 
@@ -155,7 +169,7 @@ Test(broker_topics, so_do_share_states)
     rig_run_ms(&rig, 200);
     cr_assert_gt(share_states_bytes(rig.shards[0]->share_states), 0);
 
-    purge_by_snapshot(OLD_ID);
+    purge_by_snapshot(OLD_ID, true);
     cr_expect_eq(share_states_bytes(rig.shards[0]->share_states), 0);
 }
 

@@ -392,6 +392,42 @@ Test(restored_topic, a_deletion_in_a_snapshot_keeps_the_outcome)
     }
 }
 
+static struct meta_record no_leader(struct uuid topic_id, int32_t epoch)
+{
+    struct meta_record p = leadership(topic_id, epoch);
+    p.partition.leader = META_NOBODY;
+    p.partition.elr = p.partition.isr;
+    p.partition.isr = (struct id_set){0};
+    return p;
+}
+
+/* A successor may have finished the commit. The open records would then be of the next transaction,
+ * which has the same epoch. */
+Test(restored_topic, a_replaced_coordinator_decides_nothing)
+{
+    for (int n = 0; n < 4; n++) {
+        bool is_snapshot = n % 2 == 1, has_successor = n >= 2;
+        open_rig();
+        struct client c = start("a", 1);
+        cr_assert_eq(write_record(&c), 0);
+        struct meta_record all[RIG_PARTITIONS];
+        last_epoch++;
+        for (int32_t i = 0; i < RIG_PARTITIONS; i++) {
+            all[i] = no_leader(rig.topic_id, last_epoch);
+            all[i].partition.partition = i;
+        }
+        decide(all, RIG_PARTITIONS);
+        end(&c, COMMITTED);
+        struct meta_record missed[] = {no_leader(id_of(TRANSACTIONS_ID), ++coordinator_epoch),
+                                       deletion_of(rig.topic_id)};
+        (is_snapshot ? rig_apply_by_snapshot : rig_apply)(&rig, missed, 2);
+        if (has_successor) fail_over_coordinator();
+        restore_topic();
+        cr_expect_eq(outcome_at(0), has_successor ? COMMITTED : OPEN, "case %d", n);
+        rig_close(&rig);
+    }
+}
+
 Test(restored_topic, a_snapshot_does_not_repeat_what_is_known)
 {
     open_rig();
