@@ -27,7 +27,7 @@ struct tier_verify {
     bool is_pending;                    /* It counts in pending_count. */
     bool is_asked_again;                /* Since the start of the check, whose result is older. */
     uint32_t failure_count;
-    uint32_t outdated_count;
+    uint32_t outdated_count[SCOPE_COUNT]; /* The repeated checks since the last result. */
 
     struct inventory_gap repair; /* Zeroed: none is due. */
     uint64_t repair_due_ms;
@@ -138,6 +138,7 @@ static void forget(struct tier_verify *v, enum scope scope)
     v->due_ms[scope] = ENV_NEVER;
     v->missing[scope].offset_count = 0;
     v->local_missing[scope] = -1;
+    v->outdated_count[scope] = 0;
     if (scope == SCOPE_ALL) set_pending(v, false);
 }
 
@@ -315,10 +316,10 @@ static void on_checked(struct tier_request *r, int rc)
         v->due_ms[SCOPE_REMOVAL] =
             now_of(v) + tier_backoff_ms(v->host->tier.uploads, v->failure_count);
     } else if (v->check.inventory.gap_count > 0 && is_outdated(v) &&
-               (v->check.is_manifest_lost || v->outdated_count++ < OBJECT_CHECK_OUTDATED_MAX)) {
+               (v->check.is_manifest_lost ||
+                v->outdated_count[v->scope]++ < OBJECT_CHECK_OUTDATED_MAX)) {
         v->due_ms[v->scope] = now_of(v); /* Those objects may have become garbage. */
     } else {
-        v->outdated_count = 0;
         take_result(v);
         extend_resets(v->host->tier.verifies, now_of(v));
     }

@@ -390,6 +390,27 @@ Test(upload_checks, a_sweep_finds_a_short_object_until_its_records_are_deleted)
     cr_expect_null(first()->tier.verify);
 }
 
+/* Each check of all objects ends after a new manifest, and local retention has its own between. */
+Test(upload_checks, a_slow_check_finds_a_missing_object_while_records_are_uploaded_and_removed)
+{
+    open_uploaded(1, ENABLE);
+    upload_rig_set(r, LOCAL);
+    upload_rig_fill(r, 0, 1000);
+    upload_rig_expect(r, 0, 0, 1050);
+    sim_object_delete(object_at(OBJECT_DATA, 5));
+
+    s3->faults.delay_max_ms = 100;
+    tier_verify_all(first());
+    uint64_t end_us = sim_now_us(r->cluster.sim) + 30000000;
+    while (tier_verify_missing(first()) == NULL && sim_now_us(r->cluster.sim) < end_us) {
+        upload_rig_fill(r, 0, 10);
+        cluster_rig_run_ms(r, 500);
+    }
+    cr_assert_not_null(tier_verify_missing(first()));
+    cr_expect_eq(tier_verify_missing(first())->end, 30);
+    cr_expect_gt(journal_start(first()->journal), 1050);
+}
+
 Test(upload_checks, deleted_records_leave_a_page_when_it_can_be_read_again)
 {
     open_uploaded(1, ENABLE " " LOCAL);
