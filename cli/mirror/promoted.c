@@ -1,6 +1,7 @@
 #include "cli/mirror/promoted.h"
 
 #include "cli/base/clock.h"
+#include "cli/mirror/check/queries.h"
 #include "proto/msg/data/offset_for_leader_epoch.h"
 
 /* The source's leader epochs are at least half of the gap below those here (DESIGN 17.2). */
@@ -12,7 +13,8 @@ static int64_t ask_leader(struct admin *s, const struct partition_info *p)
     struct offset_for_leader_epoch_request_partition asked = {
         .partition = p->number, .current_leader_epoch = p->leader_epoch, .leader_epoch = epoch};
     struct offset_for_leader_epoch_request_topic t = {slice_of_text(p->topic->name), {&asked, 1}};
-    struct offset_for_leader_epoch_request request = {.replica_id = -1, .topics = {&t, 1}};
+    struct offset_for_leader_epoch_request request = {.replica_id = DEBUGGING_REPLICA,
+                                                      .topics = {&t, 1}};
     struct offset_for_leader_epoch_response response;
     if (!ADMIN_CALL(s, p->leader, offset_for_leader_epoch, 3, &request, &response)) return -1;
 

@@ -158,7 +158,7 @@ static bool ask_side(struct search *s, struct metadata *l, struct admin *side, c
         asks[at] = is_open[i];
         ends[at] = (struct epoch_end){s->epochs[i], s->offsets[i]};
     }
-    bool is_complete = query_epochs(l, side, DEBUGGING_REPLICA, asks, ends, end_ms);
+    bool is_complete = query_epochs(l, side, asks, ends, end_ms);
     for (size_t i = 0; i < s->here->partition_count; i++) {
         struct epoch_end end = ends[index_in(l, s->here, i)];
         s->epochs[i] = end.epoch;

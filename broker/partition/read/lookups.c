@@ -207,9 +207,13 @@ void partition_epoch_end(struct partition *p, struct op *op)
     struct epoch_end end = {op->epoch_end.asked, INT64_MAX};
     enum remote_result result = REMOTE_OK;
     if (!reads_ends_at_cut(p, op, &end) && !reads_awaits_mirror(p, op))
-        result = partition_reported_end(p, op->epoch_end.asked, true, &end);
+        result = partition_reported_end(p, op->epoch_end.asked, !op->epoch_end.is_exact, &end);
     if (result == REMOTE_WAIT) {
         waiters_add(p, op);
+        return;
+    }
+    if (result == REMOTE_FAILED) {
+        op_finish(p->host, op, KAFKA_KAFKA_STORAGE_ERROR);
         return;
     }
     op->epoch_end.epoch = end.epoch;

@@ -157,7 +157,9 @@ struct op {
         } list;
         struct {
             int32_t asked;
-            bool is_exact; /* For tools: a mirrored partition reports what it has so far. */
+            /* For tools: a mirrored partition reports what it has so far, and a tiered one does
+             * not guess without its manifest. */
+            bool is_exact;
             int32_t epoch;
             int64_t end_offset;
             int32_t current_epoch;   /* The replica's leader epoch, */

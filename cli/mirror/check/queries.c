@@ -115,10 +115,10 @@ static bool ask_epochs(struct metadata *m, struct admin *s, struct epochs_query 
     return leaders_ask(m, s, &q, is_open, end_ms);
 }
 
-bool query_epochs(struct metadata *m, struct admin *s, int32_t replica_id, bool *is_open,
-                  struct epoch_end *ends, uint64_t end_ms)
+bool query_epochs(struct metadata *m, struct admin *s, bool *is_open, struct epoch_end *ends,
+                  uint64_t end_ms)
 {
-    return ask_epochs(m, s, (struct epochs_query){replica_id, ends, NULL}, is_open, end_ms);
+    return ask_epochs(m, s, (struct epochs_query){DEBUGGING_REPLICA, ends, NULL}, is_open, end_ms);
 }
 
 const struct ancestry *query_ancestry(struct metadata *m, struct admin *s, int32_t replica_id,

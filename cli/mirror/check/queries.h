@@ -30,11 +30,13 @@ struct epoch_end {
     int64_t offset;
 };
 
-#define DEBUGGING_REPLICA (-2) /* It is told of a truncation even on a mirrored partition. */
+/* It is told of a truncation even on a mirrored partition. A leader that needs its manifest waits
+ * for it or fails, whereas it gives a consumer an end that may be too late. */
+#define DEBUGGING_REPLICA (-2)
 
 /* Replaces each epoch with the log's last one up to it, and sets where that ends. */
-bool query_epochs(struct metadata *m, struct admin *s, int32_t replica_id, bool *is_open,
-                  struct epoch_end *ends, uint64_t end_ms);
+bool query_epochs(struct metadata *m, struct admin *s, bool *is_open, struct epoch_end *ends,
+                  uint64_t end_ms);
 
 /* It is zeroed for Apache Kafka, and for an earlier release. */
 struct ancestry {

@@ -100,7 +100,7 @@ static void read_copied_ends(struct reading *r, uint64_t end_ms)
         else
             set_fault(p, copy_text("it was added after the promotion"));
     }
-    (void)query_epochs(&v->metadata[HERE], v->sides[HERE], -1, r->is_open[HERE], ends, end_ms);
+    (void)query_epochs(&v->metadata[HERE], v->sides[HERE], r->is_open[HERE], ends, end_ms);
     for (size_t i = 0; i < v->partition_count; i++) {
         struct verified_partition *p = &v->partitions[i];
         if (!p->is_due || p->fault != NULL || !verified_is_promoted(v, p->topic)) continue;

@@ -760,10 +760,10 @@ static int64_t rewind_in_outage(int start)
     write_records(35);
     RUN("configs set topic data %s", tiers);
     WAIT(local_start_of(&rig.cluster) == 40);
+    RUN_OTHER("mirror resume m data --rewind --yes"); /* The mirror stays paused. */
     rig.cluster.s3.outage = OUTAGE_HANGS;
     kill_broker(2);
     start_broker(2);
-    RUN_OTHER("mirror resume m data --rewind --yes");
     RUN_OTHER("mirror resume m");
     cluster_rig_run_ms(&rig, 10000);
     rig.cluster.s3.outage = OUTAGE_NONE;

@@ -1,6 +1,8 @@
-/* Empty logs that end above the cut of a rewind, and the election of one that has missed it. */
+/* Empty logs that end above the cut of a rewind, the election of one that has missed it, and a
+ * divergence that only a manifest shows. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/storage/executor.h"
@@ -287,4 +289,72 @@ Test(rewind_plan, it_names_the_log_that_the_controller_elects, .fini = close_all
     run(own, "partitions recover data-0 --yes");
     cr_expect_eq(topic(own)->partitions[0].leader, 3);
     cr_expect_eq(planned, 3);
+}
+
+/* This cluster is promoted at 10, and writes 45 records. Only its manifest shows where they begin,
+ * and the broker cannot read it. */
+static void open_with_unread_manifest(void)
+{
+    open_promoted(1, true);
+    for (int i = CUT; i < 10; i++) write_at_source();
+    run(own, "mirror create back --from b.broker-1:9092 --set mirror.replication.factor=1 "
+             "--reverse --yes --accept-missing --wait");
+    run(own, "mirror promote back data");
+    upload_rig_fill(&rig, 0, 45);
+    run(own, "configs set topic data remote.storage.enable=true remote.upload.interval.ms=200 "
+             "local.retention.bytes=1");
+    WAIT(journal_start(replica(own, 1)->journal) > 20);
+    own->s3.outage = OUTAGE_DENIES;
+    kill_broker(1);
+    start_broker(1);
+}
+
+TestSuite(unread_manifest, .init = open_with_unread_manifest, .fini = close_all);
+
+/* The command fails until the bucket is back. Returns its result then. */
+static struct command_result run_through_outage(const char *line)
+{
+    struct command_result r = command_run(own, "%s", line);
+    cr_assert_eq(r.status, 1, "%s%s", r.out, r.err);
+    cr_assert(strstr(r.out, "cannot be read") || strstr(r.err, "cannot be read"), "%s%s", r.out,
+              r.err);
+    own->s3.outage = OUTAGE_NONE;
+    cluster_rig_run_ms(&rig, 10000);
+    return command_run(own, "%s", line);
+}
+
+Test(unread_manifest, the_plan_of_a_rewind_does_not_overlook_the_new_records)
+{
+    for (int i = 0; i < 50; i++) write_at_source();
+    struct command_result r = run_through_outage("mirror resume back data --rewind");
+    cr_expect(strstr(r.out, "lacks 45 records from offset 10 on"), "%s%s", r.out, r.err);
+    cr_expect_eq(topic(own)->mirror->state, MIRROR_PROMOTED);
+}
+
+Test(unread_manifest, a_reset_to_the_promotion_skips_no_record)
+{
+    struct command_result r = run_through_outage("groups reset g data --to-promotion --export");
+    cr_expect_str_eq(r.out, "data,0,10\n");
+}
+
+static struct command_result run_with_slow_bucket(const char *line)
+{
+    own->s3.outage = OUTAGE_NONE;
+    own->s3.faults.slow_ppm = 1000000;
+    kill_broker(1);
+    start_broker(1);
+    return command_run(own, "%s", line);
+}
+
+Test(unread_manifest, the_plan_waits_for_a_slow_bucket)
+{
+    for (int i = 0; i < 50; i++) write_at_source();
+    struct command_result r = run_with_slow_bucket("mirror resume back data --rewind");
+    cr_expect(strstr(r.out, "lacks 45 records from offset 10 on"), "%s%s", r.out, r.err);
+}
+
+Test(unread_manifest, verify_does_not_take_new_records_for_copies)
+{
+    struct command_result r = run_with_slow_bucket("mirror verify back");
+    cr_expect_eq(r.status, 0, "%s%s", r.out, r.err);
 }
