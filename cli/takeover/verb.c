@@ -252,7 +252,7 @@ static int verify_once(struct takeover *t, struct tiers_health *out)
         if (is_over && out->has_store && out->error.size == 0) return EXIT_OK;
         if (clock_ms() >= t->end_ms)
             return fail("the cluster owns its directory in the bucket, but the check of its "
-                        "objects has timed out%s. Run this command again to continue",
+                        "objects has timed out%s. Run this command again with a longer --timeout",
                         fault);
         wait_notice(since_ms, "the leaders to check their objects%s", fault);
     }

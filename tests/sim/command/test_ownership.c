@@ -403,6 +403,7 @@ Test(ownership, a_check_of_objects_that_the_store_has_failed_is_not_over)
     open_with_lost_object(1, deny_requests);
     run(1, "takeover --yes --timeout 200");
     EXPECT_SAID("the check of its objects has timed out");
+    EXPECT_SAID("with a longer --timeout");
     end_outage(NULL);
     run(1, "takeover --yes");
     EXPECT_SAID("the bucket lacks records");

@@ -123,7 +123,8 @@ struct takeover {
     bool has_begun;
     bool keeps_bucket;
     bool accepts_loss; /* The command has asked for that. */
-    uint64_t due_us; /* Of the next command; 0: the cluster owns its bucket. */
+    bool waits_longer; /* Likewise. */
+    uint64_t due_us;   /* Of the next command; 0: the cluster owns its bucket. */
 };
 
 /* The operator's memory, per cluster. */

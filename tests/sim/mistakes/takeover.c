@@ -69,9 +69,11 @@ static bool run_takeover(struct mistake *m, bool keeps_bucket)
     struct takeover *t = &mistake_remedies(m)->takeover;
     ledger_asked_takeover(c, keeps_bucket);
     if (prng_chance(&m->prng, 1, 4)) command_kill_next(prng_range(&m->prng, 1, KILL_MAX_MS));
-    struct command_result r = command_run_checked(
-        c, is_owner, c, "takeover --keep %s%s --yes --timeout 8",
-        keeps_bucket ? "bucket" : "cluster", t->accepts_loss ? " --accept-loss" : "");
+    struct command_result r =
+        command_run_checked(c, is_owner, c, "takeover --keep %s%s --yes --timeout %d",
+                            keeps_bucket ? "bucket" : "cluster",
+                            t->accepts_loss ? " --accept-loss" : "", t->waits_longer ? 30 : 8);
+    t->waits_longer |= r.status == 1 && strstr(r.err, "a longer --timeout") != NULL;
     t->accepts_loss |= r.status == 1 && strstr(r.err, "pass --accept-loss") != NULL;
     m->counts->killed_takeover += r.status == COMMAND_KILLED;
     m->counts->takeover += r.status == 0;
