@@ -46,6 +46,9 @@ bool reads_ends_at_cut(const struct partition *p, const struct op *op, struct ep
     if (cut < 0 || (is_last ? end > cut : end < cut)) return false;
 
     int32_t epoch = is_last ? asked : epochs_of(journal_epochs(p->journal), cut - 1);
+    /* The journal no longer has that epoch. A mirror would cut all its records of later epochs than
+     * the reported one, so a fetch gets an upper bound. */
+    if (epoch < 0 && is_fetch) epoch = partition_last_epoch(p);
     *out = (struct epoch_end){epoch > 0 ? epoch : 0, cut};
     return true;
 }

@@ -291,9 +291,8 @@ Test(rewind_plan, it_names_the_log_that_the_controller_elects, .fini = close_all
     cr_expect_eq(planned, 3);
 }
 
-/* This cluster is promoted at 10, and writes 45 records. Only its manifest shows where they begin,
- * and the broker cannot read it. */
-static void open_with_unread_manifest(void)
+/* This cluster is promoted at 10, and writes 45 records. Only its manifest shows the first. */
+static void open_with_tail_in_bucket(void)
 {
     open_promoted(1, true);
     for (int i = CUT; i < 10; i++) write_at_source();
@@ -304,6 +303,35 @@ static void open_with_unread_manifest(void)
     run(own, "configs set topic data remote.storage.enable=true remote.upload.interval.ms=200 "
              "local.retention.bytes=1");
     WAIT(journal_start(replica(own, 1)->journal) > 20);
+}
+
+Test(rewind_chain, the_next_mirror_cuts_no_more_than_its_plan, .init = open_with_tail_in_bucket)
+{
+    static struct cluster last;
+    struct cluster_options o = cluster_rig_options(1, 1);
+    (void)snprintf(o.prefix, sizeof o.prefix, "c.");
+    cluster_open_in(&last, &o, own->sim);
+    cluster_start_all(&last);
+    run(&last, "health --wait 30");
+    run(&last, "mirror create next --from broker-1:9092 --set mirror.replication.factor=1 --wait");
+    for (int i = 0; i < 50; i++) write_at_source();
+    run(own, "mirror resume back data --rewind --yes");
+    WAIT(topic(&last)->mirror->state == MIRROR_STOPPED && has_log(1, 0, 60));
+    WAIT(journal_start(replica(own, 1)->journal) >= 10);
+
+    struct command_result r = command_run(&last, "mirror resume next data --rewind --yes");
+    cr_expect(strstr(r.out, "lacks 45 records from offset 10 on"), "%s%s", r.out, r.err);
+    WAIT(topic(&last)->mirror->state == MIRROR_COPYING);
+    cr_expect_eq(topic(&last)->mirror->cut_offsets[0], 10);
+    run(&last, "mirror verify next");
+    close_all();
+    cluster_close(&last);
+}
+
+/* The broker cannot read that manifest. */
+static void open_with_unread_manifest(void)
+{
+    open_with_tail_in_bucket();
     own->s3.outage = OUTAGE_DENIES;
     kill_broker(1);
     start_broker(1);
