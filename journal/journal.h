@@ -330,6 +330,10 @@ struct kept_range journal_kept(const struct journal *j);
  * with gaps between them. Only the start offset distinguishes such a gap from a lost segment. */
 void journal_remove_below(struct journal *j, int64_t offset);
 
+/* For a caller that cannot give that guarantee: each removal is durable before the next begins,
+ * which costs a sync per segment. The caller syncs earlier removals itself. */
+void journal_sync_removals(struct journal *j, bool syncs);
+
 /* Retention: which whole segments at the beginning may be removed. */
 struct journal_retention {
     int64_t wall_ms;

@@ -47,6 +47,7 @@ struct checkpoint_job {
     bool has_foreign;     /* It stores the entries that came from the files of other shards. */
     bool must_be_durable; /* A partition waits for it, or it is the last write of this run. */
     bool is_last;         /* It is the last write of this run. */
+    bool found_no_space;  /* For the native file, which is gone. */
     uint32_t corrupt;     /* The shard whose file did not match its checksum; 0: none. */
     const char *dir;
     uint32_t shard;
@@ -146,6 +147,16 @@ static int remove_durably(struct fs *fs, const char *dir, const char *path)
     return rc == -ERR_ABSENT ? 0 : rc;
 }
 
+/* Segments are removed without a sync, because the file at `path` tells recovery to ignore those
+ * that return. */
+static int sync_removed_segments(struct fs *fs, const char *dir, const char *path)
+{
+    if (fs->ops->path_status(fs, path, &(struct fs_status){0}) == -ERR_ABSENT) return 0;
+
+    int rc = fs->ops->sync_all(fs, dir);
+    return rc == -ERR_FULL ? 0 : rc; /* It would fail for ever, and nothing could free space. */
+}
+
 static void run_write(struct fs *fs, struct job *job)
 {
     struct checkpoint_job *x = (struct checkpoint_job *)(void *)job;
@@ -160,7 +171,9 @@ static void run_write(struct fs *fs, struct job *job)
          * takes longer. */
         if (rc == -ERR_FULL && file != NATIVE) x->crcs[file] = 0;
         if (rc != -ERR_FULL) continue;
-        rc = remove_durably(fs, x->dir, path.text);
+        x->found_no_space |= file == NATIVE;
+        rc = file == NATIVE ? sync_removed_segments(fs, x->dir, path.text) : 0;
+        if (rc == 0) rc = remove_durably(fs, x->dir, path.text);
         /* The space of the old file may be enough for the ends of the closed logs. */
         const struct writer *text = &x->texts[file];
         if (rc == 0 && file == NATIVE && x->is_last)
@@ -665,6 +678,7 @@ static void on_written(struct shard *s, const struct checkpoint_job *x)
     struct dir_checkpoint *c = &s->checkpoints[x->number];
     for (int file = NATIVE; file < FILES; file++)
         c->crcs[file] = x->job.rc == 0 ? x->crcs[file] : 0;
+    if (!x->is_unchanged[NATIVE]) s->host.dirs[x->number].lacks_checkpoint = x->found_no_space;
     if (s->host.dirs[x->number].is_offline) return;
     if (x->job.rc != 0) {
         char why[DIR_WHY_SIZE];

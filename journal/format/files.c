@@ -283,6 +283,13 @@ int files_mark_deleted(struct fs *fs, const char *dir, int64_t base, bool keeps_
     return 0;
 }
 
+int files_remove_log_durably(struct fs *fs, const char *dir, int64_t base)
+{
+    struct path from = files_segment(dir, base, ".log"), to = deleted_path(dir, base, ".log");
+    int rc = rename_or_unlink(fs, &from, &to);
+    return rc < 0 ? rc : files_sync_names(fs, dir, false);
+}
+
 int files_purge_segment(struct fs *fs, const char *dir, int64_t base)
 {
     for (size_t i = 0; i < EXTENSIONS; i++) {

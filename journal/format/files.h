@@ -98,6 +98,10 @@ MUST_USE int files_remove_segment(struct fs *fs, const char *dir, int64_t base);
 MUST_USE int files_mark_deleted(struct fs *fs, const char *dir, int64_t base, bool keeps_snapshot);
 MUST_USE int files_purge_segment(struct fs *fs, const char *dir, int64_t base);
 
+/* May precede either kind of removal, and makes its first step durable. If the oldest segment goes
+ * first, a power failure leaves neither a gap nor a segment without its snapshot. */
+MUST_USE int files_remove_log_durably(struct fs *fs, const char *dir, int64_t base);
+
 /* Must be called before anything that the digest describes is changed. A missing file is not an
  * error. */
 MUST_USE int files_remove_digest(struct fs *fs, const char *dir);

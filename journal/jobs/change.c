@@ -488,6 +488,7 @@ struct remove_work {
     uint32_t removed_count;
     int64_t end; /* Of the last one. */
     struct kept_range kept;
+    bool syncs;        /* journal_sync_removals() */
     bool is_disk_full; /* Segments were removed that should have been kept. */
 };
 
@@ -565,7 +566,8 @@ static void remove_run(struct fs *fs, struct job *job)
     if (x->is_disk_full) rc = 0;
     if (rc < 0) (void)work_fail(&x->w, rc, "cannot keep a segment of %s", x->w.dir);
     for (uint32_t i = 0; rc == 0 && i < x->removed_count; i++) {
-        rc = files_mark_deleted(fs, x->w.dir, x->removed[i], false);
+        if (x->syncs) rc = files_remove_log_durably(fs, x->w.dir, x->removed[i]);
+        if (rc == 0) rc = files_mark_deleted(fs, x->w.dir, x->removed[i], false);
         if (rc < 0) (void)work_fail(&x->w, rc, "cannot rename a segment of %s", x->w.dir);
     }
     job->rc = rc;
@@ -628,6 +630,7 @@ void remove_begin(struct journal *j)
     journal_drop_segments(j, 0, count);
     x->end = j->segments[0]->c.base;
     x->kept = j->kept;
+    x->syncs = j->syncs_removals;
     aborted_remove(&j->ended.aborted, 0, x->end);
     bool removes_extra = CANARY(remove_beyond) && j->segment_count > 1 &&
                          j->segments[0]->c.base < j->mark.contents.then.base;

@@ -474,6 +474,11 @@ void journal_remove_below(struct journal *j, int64_t offset)
     advance(j);
 }
 
+void journal_sync_removals(struct journal *j, bool syncs)
+{
+    j->syncs_removals = syncs;
+}
+
 void journal_set_options(struct journal *j, const struct journal_options *options)
 {
     take_limits(j, options);

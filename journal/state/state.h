@@ -233,6 +233,7 @@ struct journal {
     int64_t synced_beyond;  /* Data past sealed_durable that another sync has covered meanwhile. */
     bool is_ending;         /* The last work item, a stop or a deletion, is running. */
     bool is_removing;
+    bool syncs_removals;    /* journal_sync_removals() */
     struct change changing; /* The running change. */
     struct change change_wanted;
     bool flush_wanted;

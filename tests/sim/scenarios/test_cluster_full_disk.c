@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "controller/state/internal.h"
+#include "journal/format/files.h"
 #include "proto/config/topic_configs.h"
 #include "proto/msg/admin/create_topics.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
@@ -191,6 +192,16 @@ static void expect_offsets_after_power_failure(struct cluster_rig *r)
     cluster_rig_close(r);
 }
 
+static void trim(struct cluster_rig *r, int64_t offset)
+{
+    struct delete_records_request_partition part = {.offset = offset};
+    struct delete_records_request_topic topic = {.name = slice_of_text(CLUSTER_RIG_TOPIC),
+                                                 .partitions = {&part, 1}};
+    struct delete_records_request q = {.topics = {&topic, 1}, .timeout_ms = 60000};
+    cluster_rig_send(r, KAFKA_API_DELETE_RECORDS, &q);
+    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+}
+
 static const uint64_t EXCESS_BYTES[] = {0, 500000};
 
 Test(cluster_full_disk, a_trim_frees_the_active_segment)
@@ -198,12 +209,7 @@ Test(cluster_full_disk, a_trim_frees_the_active_segment)
     for (size_t i = 0; i < sizeof EXCESS_BYTES / sizeof EXCESS_BYTES[0]; i++) {
         struct cluster_rig r;
         open_full(&r, EXCESS_BYTES[i]);
-        struct delete_records_request_partition part = {.offset = -1};
-        struct delete_records_request_topic topic = {.name = slice_of_text(CLUSTER_RIG_TOPIC),
-                                                     .partitions = {&part, 1}};
-        struct delete_records_request q = {.topics = {&topic, 1}, .timeout_ms = 60000};
-        cluster_rig_send(&r, KAFKA_API_DELETE_RECORDS, &q);
-        cr_assert_eq(cluster_rig_await(&r), KAFKA_NONE);
+        trim(&r, -1);
         cr_assert(resumes_after(&r, 5000), "case %zu", i);
         expect_offsets_after_power_failure(&r);
     }
@@ -219,6 +225,60 @@ Test(cluster_full_disk, retention_frees_the_active_segment)
         configure(&r, "log.retention.bytes", "-1");
         expect_offsets_after_power_failure(&r);
     }
+}
+
+/* ---- Removals without a checkpoint ---- */
+
+#define LOG_DIR CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0"
+
+static bool exists(struct sim_node *node, const char *path)
+{
+    struct fs *fs = sim_node_fs(node);
+    return fs->ops->path_status(fs, path, &(struct fs_status){0}) == 0;
+}
+
+/* Trims a log of five segments to `early`. The trim to 35 then finds no space for the checkpoint,
+ * and the power fails. Returns how many of the three removed segments are back. */
+static uint32_t count_returned(uint64_t seed, int64_t early)
+{
+    static uint8_t value[100000];
+    struct cluster_rig r;
+    struct cluster_options o = cluster_rig_options(1, 1);
+    o.seed = seed;
+    cluster_rig_open(&r, &o);
+    configure(&r, "log.segment.bytes", "1048576");
+    cluster_rig_create_topic(&r, 1);
+    r.value = slice_of(value, sizeof value);
+    for (int i = 0; i < 45; i++) cluster_rig_write(&r, 0);
+    cr_assert_eq(journal_active_base(cluster_rig_partition(&r, 0)->journal), 40);
+    cluster_rig_run_ms(&r, 1000);
+    trim(&r, early);
+    cluster_rig_run_ms(&r, 1000);
+
+    struct sim_node *node = r.cluster.brokers[0].node;
+    sim_disk_limit(node, 1000);
+    trim(&r, 35);
+    cluster_rig_run_ms(&r, 1000);
+    cr_assert_not(exists(node, CLUSTER_LOG_DIR "/offset-checkpoint"));
+    sim_node_power_fail(node);
+
+    uint32_t count = 0;
+    for (int64_t base = 0; base < 30; base += 10)
+        count += exists(node, files_segment(LOG_DIR, base, ".log").text);
+    cr_expect(exists(node, files_segment(LOG_DIR, 30, ".log").text));
+    cluster_rig_close(&r);
+    return count;
+}
+
+/* Recovery would truncate the log at a gap, or begin it with a segment that lacks its snapshot. */
+Test(cluster_full_disk, segments_stay_removed_when_the_checkpoint_is_given_up)
+{
+    for (uint64_t seed = 1; seed <= 4; seed++) cr_expect_eq(count_returned(seed, 30), 0);
+}
+
+Test(cluster_full_disk, segments_that_are_removed_without_a_checkpoint_stay_removed)
+{
+    for (uint64_t seed = 1; seed <= 4; seed++) cr_expect_eq(count_returned(seed, 1), 0);
 }
 
 /* ---- Moves ---- */

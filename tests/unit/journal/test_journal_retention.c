@@ -106,6 +106,19 @@ Test(journal_retention, when_all_segments_expire_a_new_segment_begins_and_the_en
     cr_assert_eq(journal_written(r->j), 306);
 }
 
+Test(journal_retention, a_synced_removal_is_durable_before_any_other_file_goes)
+{
+    fill_ten();
+    journal_set_start(r->j, 150);
+    journal_sync_removals(r->j, true);
+    uint32_t syncs = r->disk.syncs;
+    r->disk.names_left = 2; /* Only the first log is renamed. */
+    journal_remove_below(r->j, 150);
+    rig_run_all(r);
+    cr_assert_eq(count_files("*.log.deleted"), 1);
+    cr_assert_eq(r->disk.syncs, syncs + 1);
+}
+
 Test(journal_retention, an_active_segment_below_the_start_is_removed_like_the_others)
 {
     r->options.delete_delay_ms = 1000;
