@@ -120,6 +120,7 @@ struct journal_options {
     struct latencies *latencies;     /* Must outlive all jobs. NULL: nothing is timed. */
     /* Must outlive all jobs. NULL: `descriptors` syncs a file before it closes it. */
     struct unsynced_closes *unsynced_closes;
+    struct removals *removals; /* Must outlive the journal. NULL: removals are not synced. */
     /* Path of a placeholder file. When a write finds the disk full, the journal removes this file
      * and tries again. The string belongs to the owner and must outlive the journal. NULL: none. */
     const char *reserve;
@@ -330,9 +331,12 @@ struct kept_range journal_kept(const struct journal *j);
  * with gaps between them. Only the start offset distinguishes such a gap from a lost segment. */
 void journal_remove_below(struct journal *j, int64_t offset);
 
-/* For a caller that cannot give that guarantee: each removal is durable before the next begins,
- * which costs a sync per segment. The caller syncs earlier removals itself. */
-void journal_sync_removals(struct journal *j, bool syncs);
+/* Shared by the journals whose start offsets one file stores. Before the owner gives that file up,
+ * it sets `must_sync`, waits until `unsynced_count` is 0, and syncs the file system. */
+struct removals {
+    bool must_sync;          /* Each segment's removal is durable before the next begins. */
+    uint32_t unsynced_count; /* Running jobs that began without `must_sync`. */
+};
 
 /* Retention: which whole segments at the beginning may be removed. */
 struct journal_retention {

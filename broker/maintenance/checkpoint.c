@@ -47,7 +47,9 @@ struct checkpoint_job {
     bool has_foreign;     /* It stores the entries that came from the files of other shards. */
     bool must_be_durable; /* A partition waits for it, or it is the last write of this run. */
     bool is_last;         /* It is the last write of this run. */
-    bool found_no_space;  /* For the native file, which is gone. */
+    bool found_no_space;  /* For the native file. */
+    bool is_waiting;      /* It has returned, and runs again with run_sync_and_write(). */
+    bool is_synced;       /* The removals of segments are durable. */
     uint32_t corrupt;     /* The shard whose file did not match its checksum; 0: none. */
     const char *dir;
     uint32_t shard;
@@ -147,16 +149,6 @@ static int remove_durably(struct fs *fs, const char *dir, const char *path)
     return rc == -ERR_ABSENT ? 0 : rc;
 }
 
-/* Segments are removed without a sync, because the file at `path` tells recovery to ignore those
- * that return. */
-static int sync_removed_segments(struct fs *fs, const char *dir, const char *path)
-{
-    if (fs->ops->path_status(fs, path, &(struct fs_status){0}) == -ERR_ABSENT) return 0;
-
-    int rc = fs->ops->sync_all(fs, dir);
-    return rc == -ERR_FULL ? 0 : rc; /* It would fail for ever, and nothing could free space. */
-}
-
 static void run_write(struct fs *fs, struct job *job)
 {
     struct checkpoint_job *x = (struct checkpoint_job *)(void *)job;
@@ -172,8 +164,11 @@ static void run_write(struct fs *fs, struct job *job)
         if (rc == -ERR_FULL && file != NATIVE) x->crcs[file] = 0;
         if (rc != -ERR_FULL) continue;
         x->found_no_space |= file == NATIVE;
-        rc = file == NATIVE ? sync_removed_segments(fs, x->dir, path.text) : 0;
-        if (rc == 0) rc = remove_durably(fs, x->dir, path.text);
+        bool needs_sync =
+            file == NATIVE && !x->is_synced &&
+            fs->ops->path_status(fs, path.text, &(struct fs_status){0}) != -ERR_ABSENT;
+        if (needs_sync) break;
+        rc = remove_durably(fs, x->dir, path.text);
         /* The space of the old file may be enough for the ends of the closed logs. */
         const struct writer *text = &x->texts[file];
         if (rc == 0 && file == NATIVE && x->is_last)
@@ -187,6 +182,17 @@ static void run_write(struct fs *fs, struct job *job)
         }
     }
     job->rc = rc;
+}
+
+/* Segments are removed without a sync, because the native file tells recovery to ignore those that
+ * return. So it may be removed only after this sync. */
+static void run_sync_and_write(struct fs *fs, struct job *job)
+{
+    struct checkpoint_job *x = (struct checkpoint_job *)(void *)job;
+    job->rc = fs->ops->sync_all(fs, x->dir);
+    /* After -ERR_FULL it would fail for ever, and nothing could free space. */
+    x->is_synced = job->rc == 0 || job->rc == -ERR_FULL;
+    if (x->is_synced) run_write(fs, job);
 }
 
 static struct checkpoint_job *new_job(struct shard *s, uint32_t dir, bool is_load)
@@ -566,6 +572,7 @@ static void write_now(struct shard *s, uint32_t dir)
         x->crcs[file] = crc32c(x->texts[file].base, x->texts[file].size);
         x->is_unchanged[file] = x->crcs[file] == c->crcs[file] && !x->must_be_durable;
     }
+    x->must_be_durable |= d->removals.must_sync; /* Removals rely on the new file. */
     char sum[32];
     int sum_size = snprintf(sum, sizeof sum, SUM_WORD "%08x\n", x->crcs[NATIVE]);
     write_bytes(&x->texts[NATIVE], sum, (size_t)sum_size);
@@ -619,9 +626,26 @@ static uint64_t interval_ms(const struct shard *s)
     return s->host.has_new_segment ? ms * SEGMENT_MS / INTERVAL_MS : ms;
 }
 
+/* A sync of the file system may take seconds, and another lane that waits so long counts as a
+ * stalled disk. */
+static void resume_waiting_writes(struct shard *s)
+{
+    for (uint32_t i = 0; i < s->options->log_dir_count; i++) {
+        struct checkpoint_job *x = s->checkpoints[i].job;
+        if (x == NULL || !x->is_waiting || s->host.dirs[i].removals.unsynced_count > 0) continue;
+        x->is_waiting = x->found_no_space = false;
+        x->must_be_durable = true;
+        x->job = (struct job){.link.kind = CHECKPOINT_JOB_KIND,
+                              .run = run_sync_and_write,
+                              .lane = dir_background_lane(i)};
+        env_submit(s->env, &x->job);
+    }
+}
+
 uint64_t checkpoint_turn(struct shard *s)
 {
     uint64_t now_ms = env_now_ms(s->env);
+    resume_waiting_writes(s);
     check_for_foreign_entries(s);
     if (!needs_checkpoints(s)) return ENV_NEVER;
     if (s->checkpointed_ms == 0) s->checkpointed_ms = now_ms;
@@ -678,13 +702,16 @@ static void on_written(struct shard *s, const struct checkpoint_job *x)
     struct dir_checkpoint *c = &s->checkpoints[x->number];
     for (int file = NATIVE; file < FILES; file++)
         c->crcs[file] = x->job.rc == 0 ? x->crcs[file] : 0;
-    if (!x->is_unchanged[NATIVE]) s->host.dirs[x->number].lacks_checkpoint = x->found_no_space;
+    if (x->job.rc == 0 && !x->is_unchanged[NATIVE])
+        s->host.dirs[x->number].removals.must_sync = x->found_no_space;
     if (s->host.dirs[x->number].is_offline) return;
     if (x->job.rc != 0) {
         char why[DIR_WHY_SIZE];
         (void)snprintf(why, sizeof why, "cannot write the checkpoints in %s: %s", x->dir,
                        err_text(x->job.rc));
         bool is_last = s->options->log_dir_count == 1 || x->job.rc == -ERR_FULL;
+        /* Every later sync of the file system fails, too, so no retry could succeed. */
+        if (x->job.run == run_sync_and_write && !x->is_synced) is_last = false;
         if (is_last) log_warn(s->env, "%s", why);
         if (!is_last) host_fail_dir(&s->host, x->number, why);
         if (is_last) remove_deleted(s, x->number); /* That may free space. */
@@ -707,6 +734,11 @@ void checkpoint_on_job(struct shard *s, struct job *job)
     struct checkpoint_job *x = (struct checkpoint_job *)(void *)job;
     CHECK(s->checkpoints[x->number].job == x);
 
+    if (job->rc == -ERR_FULL && x->found_no_space && !x->is_synced) {
+        s->host.dirs[x->number].removals.must_sync = true;
+        x->is_waiting = true;
+        return;
+    }
     s->checkpoints[x->number].job = NULL;
     if (x->is_load) {
         on_loaded(s, x);

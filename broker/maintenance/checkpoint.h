@@ -29,7 +29,7 @@
  *     above its log start offset has lost records at its beginning.
  *   - Each of these updates is durable, also if a periodic write makes it.
  *   - A file that finds no space is removed. The removals of segments are synced before that, and
- *     one by one until there is a file again.
+ *     one by one until there is a durable file again (struct removals in journal.h).
  *   - The ends of closed logs count only while last_run.h names the file's incarnation.
  *   - After a change of the number of shards, an entry stays in its old file until every shard
  *     has written its own. So a kill during the change loses none.

@@ -287,7 +287,8 @@ int files_remove_log_durably(struct fs *fs, const char *dir, int64_t base)
 {
     struct path from = files_segment(dir, base, ".log"), to = deleted_path(dir, base, ".log");
     int rc = rename_or_unlink(fs, &from, &to);
-    return rc < 0 ? rc : files_sync_names(fs, dir, false);
+    if (rc == 0) rc = files_sync_names(fs, dir, false);
+    return rc == -ERR_FULL ? 0 : rc; /* Only the removal can free space. */
 }
 
 int files_purge_segment(struct fs *fs, const char *dir, int64_t base)

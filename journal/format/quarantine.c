@@ -214,6 +214,25 @@ int quarantine_keep_range(struct fs *fs, const char *dir, const struct kept_rang
     return rc != 0 ? rc : commit_rc;
 }
 
+int quarantine_remove_in_order(struct fs *fs, const char *dir, const struct kept_range *range,
+                               const int64_t *bases, uint32_t count, int64_t end)
+{
+    struct new_entry e = {.dir = dir, .cause = range->cause};
+    bool is_full = false;
+    int rc = 0;
+    for (uint32_t i = 0; i < count && rc == 0; i++) {
+        if (kept_range_overlaps(range, bases[i], i + 1 < count ? bases[i + 1] : end)) {
+            rc = quarantine_move(fs, &e, files_segment(dir, bases[i], ".log").text, bases[i]);
+            if (rc == 0 && e.path.text[0] != '\0') rc = fs->ops->sync_dir(fs, e.path.text);
+        }
+        is_full |= rc == -ERR_FULL;
+        if (rc == 0 || rc == -ERR_FULL) rc = files_remove_log_durably(fs, dir, bases[i]);
+    }
+    int commit_rc = quarantine_commit(fs, &e);
+    if (rc == 0) rc = commit_rc;
+    return rc == 0 && is_full ? -ERR_FULL : rc;
+}
+
 static bool is_temporary(const char *name)
 {
     return text_ends_with(name, QUARANTINE_TEMPORARY);

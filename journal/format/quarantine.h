@@ -50,6 +50,12 @@ MUST_USE int quarantine_commit(struct fs *fs, struct new_entry *e);
 MUST_USE int quarantine_keep_range(struct fs *fs, const char *dir, const struct kept_range *range,
                                    const int64_t *bases, uint32_t count, int64_t end);
 
+/* The same, but the other segments leave the log, too: oldest first, and each one durably, so that
+ * a crash leaves no gap. -ERR_FULL: all have left, but some were not kept. */
+MUST_USE int quarantine_remove_in_order(struct fs *fs, const char *dir,
+                                        const struct kept_range *range, const int64_t *bases,
+                                        uint32_t count, int64_t end);
+
 /* Removes a log that quarantine_doom_log() has renamed. The segments that overlap the range first
  * become an entry, unless the disk is full: a new replica elsewhere begins at the log start offset.
  */

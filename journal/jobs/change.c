@@ -488,7 +488,7 @@ struct remove_work {
     uint32_t removed_count;
     int64_t end; /* Of the last one. */
     struct kept_range kept;
-    bool syncs;        /* journal_sync_removals() */
+    bool syncs;        /* struct removals */
     bool is_disk_full; /* Segments were removed that should have been kept. */
 };
 
@@ -561,13 +561,13 @@ void journal_purge_deleted(struct journal *j)
 static void remove_run(struct fs *fs, struct job *job)
 {
     struct remove_work *x = (struct remove_work *)job;
-    int rc = quarantine_keep_range(fs, x->w.dir, &x->kept, x->removed, x->removed_count, x->end);
+    int rc = (x->syncs ? quarantine_remove_in_order : quarantine_keep_range)(
+        fs, x->w.dir, &x->kept, x->removed, x->removed_count, x->end);
     x->is_disk_full = rc == -ERR_FULL;
     if (x->is_disk_full) rc = 0;
-    if (rc < 0) (void)work_fail(&x->w, rc, "cannot keep a segment of %s", x->w.dir);
+    if (rc < 0) (void)work_fail(&x->w, rc, "cannot keep or remove a segment of %s", x->w.dir);
     for (uint32_t i = 0; rc == 0 && i < x->removed_count; i++) {
-        if (x->syncs) rc = files_remove_log_durably(fs, x->w.dir, x->removed[i]);
-        if (rc == 0) rc = files_mark_deleted(fs, x->w.dir, x->removed[i], false);
+        rc = files_mark_deleted(fs, x->w.dir, x->removed[i], false);
         if (rc < 0) (void)work_fail(&x->w, rc, "cannot rename a segment of %s", x->w.dir);
     }
     job->rc = rc;
@@ -610,9 +610,16 @@ static unsigned remove_finish(struct journal *j, struct work *w)
     return 0;
 }
 
+/* Unlike remove_finish(), it also runs in a journal that has failed. */
+static void remove_end(struct journal *j, struct work *w)
+{
+    if (j->removals != NULL && !((struct remove_work *)w)->syncs) j->removals->unsynced_count--;
+    remove_dispose(j, w);
+}
+
 void remove_begin(struct journal *j)
 {
-    static const struct work_kind kind = {.finish = remove_finish, .dispose = remove_dispose};
+    static const struct work_kind kind = {.finish = remove_finish, .dispose = remove_end};
     CHECK(!j->is_removing);
 
     j->remove_wanted = false;
@@ -630,7 +637,8 @@ void remove_begin(struct journal *j)
     journal_drop_segments(j, 0, count);
     x->end = j->segments[0]->c.base;
     x->kept = j->kept;
-    x->syncs = j->syncs_removals;
+    x->syncs = j->removals != NULL && j->removals->must_sync;
+    if (j->removals != NULL && !x->syncs) j->removals->unsynced_count++;
     aborted_remove(&j->ended.aborted, 0, x->end);
     bool removes_extra = CANARY(remove_beyond) && j->segment_count > 1 &&
                          j->segments[0]->c.base < j->mark.contents.then.base;

@@ -134,13 +134,12 @@ static void exclude_below_start(struct open_work *o, struct fs *fs)
 int open_remove_below_start(struct open_work *o, struct fs *fs)
 {
     const struct bases *all = &o->below_start;
-    int rc = quarantine_keep_range(fs, o->w.dir, &o->options.kept, all->items, all->count,
-                                   o->below_start_end);
+    /* A full disk may have cost the owner its stored start offset by now. */
+    int rc = quarantine_remove_in_order(fs, o->w.dir, &o->options.kept, all->items, all->count,
+                                        o->below_start_end);
     if (rc == -ERR_FULL) rc = 0; /* The entry would expire, and the log needs the space. */
     for (uint32_t i = 0; i < all->count && rc == 0; i++) {
-        /* A full disk may have cost the owner its stored start offset by now. */
-        rc = files_remove_log_durably(fs, o->w.dir, all->items[i]);
-        if (rc == 0) rc = files_remove_segment(fs, o->w.dir, all->items[i]);
+        rc = files_remove_segment(fs, o->w.dir, all->items[i]);
         o->names_dirty = true;
     }
     if (rc == 0) return 0;

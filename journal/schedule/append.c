@@ -70,6 +70,7 @@ struct journal *journal_open(struct env *env, const struct journal_options *opti
     j->kept = options->kept;
     j->descriptors = options->descriptors;
     j->unsynced_closes = options->unsynced_closes;
+    j->removals = options->removals;
     j->reserve = options->reserve;
     j->latencies = options->latencies;
     CHECK((options->restore == NULL) == (options->save == NULL));
@@ -472,11 +473,6 @@ void journal_remove_below(struct journal *j, int64_t offset)
     j->remove_below = offset;
     j->remove_wanted = true;
     advance(j);
-}
-
-void journal_sync_removals(struct journal *j, bool syncs)
-{
-    j->syncs_removals = syncs;
 }
 
 void journal_set_options(struct journal *j, const struct journal_options *options)

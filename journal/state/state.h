@@ -195,6 +195,7 @@ struct journal {
 
     struct unsynced_closes *unsynced_closes; /* NULL: files are synced before they are closed. */
     uint64_t unsynced_close;                 /* The number of its latest one; 0: none. */
+    struct removals *removals;               /* NULL: they are not synced. */
 
     enum journal_state state;
     char *why;
@@ -233,7 +234,6 @@ struct journal {
     int64_t synced_beyond;  /* Data past sealed_durable that another sync has covered meanwhile. */
     bool is_ending;         /* The last work item, a stop or a deletion, is running. */
     bool is_removing;
-    bool syncs_removals;    /* journal_sync_removals() */
     struct change changing; /* The running change. */
     struct change change_wanted;
     bool flush_wanted;

@@ -188,7 +188,7 @@ struct host_dir {
     bool is_full;              /* Only the reserve is free. */
     bool is_cordoned;          /* It takes no new replicas (log_dirs/cordon.h). */
     bool checkpoint_is_due;    /* A checkpoint must be written immediately. */
-    bool lacks_checkpoint;     /* This shard's last one found no space. */
+    struct removals removals;  /* Synced while this shard's checkpoint finds no space. */
     uint64_t stalled_ms;       /* How long its slowest lane has not responded. */
     struct dirty_budget dirty; /* Dirty bytes of the journals of this shard. */
     struct fs_space space;     /* At the last probe; 0: unknown. */

@@ -379,6 +379,7 @@ void directory_disk_options(const struct partition *p, uint32_t dir, struct jour
     out->plain_max_bytes = o->memory.stored_max_bytes;
     out->write_out_step = o->write_out_step;
     out->dirty = o->dirty_bytes_max < 0 ? NULL : &p->host->dirs[dir].dirty;
+    out->removals = &p->host->dirs[dir].removals;
     struct unsynced_closes *closes = &p->host->log_dirs->dirs[dir].unsynced_closes;
     out->unsynced_closes = closes->path != NULL ? closes : NULL;
 }

@@ -217,12 +217,7 @@ void executor_give_up_kept(struct partition *p)
 
 void executor_remove_segments(struct partition *p)
 {
-    if (p->journal == NULL) return;
-
-    /* On a full disk, the checkpoint may be gone before the removal runs. */
-    const struct host_dir *d = &p->host->dirs[p->dir];
-    journal_sync_removals(p->journal, d->lacks_checkpoint || d->is_full);
-    journal_remove_below(p->journal, p->checkpoint.stored.log_start);
+    if (p->journal != NULL) journal_remove_below(p->journal, p->checkpoint.stored.log_start);
 }
 
 void executor_drop_unwritten(struct partition *p)

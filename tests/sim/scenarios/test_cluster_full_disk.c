@@ -4,6 +4,7 @@
 
 #include "controller/state/internal.h"
 #include "journal/format/files.h"
+#include "journal/state/state.h"
 #include "proto/config/topic_configs.h"
 #include "proto/msg/admin/create_topics.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
@@ -12,6 +13,7 @@
 #include "proto/msg/data/delete_records.h"
 #include "proto/msg/groups/offset_commit.h"
 #include "tests/sim/scenarios/cluster_rig.h"
+#include "tests/sim/world/sim_internal.h"
 
 #define BROKERS 3
 #define GROUP "group"
@@ -192,13 +194,18 @@ static void expect_offsets_after_power_failure(struct cluster_rig *r)
     cluster_rig_close(r);
 }
 
-static void trim(struct cluster_rig *r, int64_t offset)
+static void send_trim(struct cluster_rig *r, int64_t offset)
 {
     struct delete_records_request_partition part = {.offset = offset};
     struct delete_records_request_topic topic = {.name = slice_of_text(CLUSTER_RIG_TOPIC),
                                                  .partitions = {&part, 1}};
     struct delete_records_request q = {.topics = {&topic, 1}, .timeout_ms = 60000};
     cluster_rig_send(r, KAFKA_API_DELETE_RECORDS, &q);
+}
+
+static void trim(struct cluster_rig *r, int64_t offset)
+{
+    send_trim(r, offset);
     cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
 }
 
@@ -230,6 +237,7 @@ Test(cluster_full_disk, retention_frees_the_active_segment)
 /* ---- Removals without a checkpoint ---- */
 
 #define LOG_DIR CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0"
+#define CHECKPOINT CLUSTER_LOG_DIR "/offset-checkpoint"
 
 static bool exists(struct sim_node *node, const char *path)
 {
@@ -237,37 +245,54 @@ static bool exists(struct sim_node *node, const char *path)
     return fs->ops->path_status(fs, path, &(struct fs_status){0}) == 0;
 }
 
-/* Trims a log of five segments to `early`. The trim to 35 then finds no space for the checkpoint,
- * and the power fails. Returns how many of the three removed segments are back. */
-static uint32_t count_returned(uint64_t seed, int64_t early)
+/* Opens a broker whose log has five segments. */
+static struct sim_node *open_five(struct cluster_rig *r, uint64_t seed)
 {
     static uint8_t value[100000];
-    struct cluster_rig r;
     struct cluster_options o = cluster_rig_options(1, 1);
-    o.seed = seed;
-    cluster_rig_open(&r, &o);
-    configure(&r, "log.segment.bytes", "1048576");
-    cluster_rig_create_topic(&r, 1);
-    r.value = slice_of(value, sizeof value);
-    for (int i = 0; i < 45; i++) cluster_rig_write(&r, 0);
-    cr_assert_eq(journal_active_base(cluster_rig_partition(&r, 0)->journal), 40);
-    cluster_rig_run_ms(&r, 1000);
-    trim(&r, early);
-    cluster_rig_run_ms(&r, 1000);
+    o.world.seed = seed;
+    cluster_rig_open(r, &o);
+    configure(r, "log.segment.bytes", "1048576");
+    cluster_rig_create_topic(r, 1);
+    r->value = slice_of(value, sizeof value);
+    for (int i = 0; i < 45; i++) cluster_rig_write(r, 0);
+    cr_assert_eq(journal_active_base(cluster_rig_partition(r, 0)->journal), 40);
+    cluster_rig_run_ms(r, 1000);
+    return r->cluster.brokers[0].node;
+}
 
-    struct sim_node *node = r.cluster.brokers[0].node;
-    sim_disk_limit(node, 1000);
-    trim(&r, 35);
-    cluster_rig_run_ms(&r, 1000);
-    cr_assert_not(exists(node, CLUSTER_LOG_DIR "/offset-checkpoint"));
+/* The checkpoint for this trim finds no space. */
+static void fill_and_trim(struct cluster_rig *r)
+{
+    sim_disk_limit(r->cluster.brokers[0].node, 1000);
+    send_trim(r, 35);
+    cluster_rig_run_ms(r, 1000);
+}
+
+/* The power fails. Returns how many of the three removed segments are back, and closes the rig. */
+static uint32_t count_after_power_failure(struct cluster_rig *r)
+{
+    struct sim_node *node = r->cluster.brokers[0].node;
+    cr_assert_not(exists(node, CHECKPOINT));
     sim_node_power_fail(node);
 
     uint32_t count = 0;
     for (int64_t base = 0; base < 30; base += 10)
         count += exists(node, files_segment(LOG_DIR, base, ".log").text);
     cr_expect(exists(node, files_segment(LOG_DIR, 30, ".log").text));
-    cluster_rig_close(&r);
+    cluster_rig_close(r);
     return count;
+}
+
+/* The log is trimmed to `early` while the disk has space. */
+static uint32_t count_returned(uint64_t seed, int64_t early)
+{
+    struct cluster_rig r;
+    (void)open_five(&r, seed);
+    trim(&r, early);
+    cluster_rig_run_ms(&r, 1000);
+    fill_and_trim(&r);
+    return count_after_power_failure(&r);
 }
 
 /* Recovery would truncate the log at a gap, or begin it with a segment that lacks its snapshot. */
@@ -279,6 +304,111 @@ Test(cluster_full_disk, segments_stay_removed_when_the_checkpoint_is_given_up)
 Test(cluster_full_disk, segments_that_are_removed_without_a_checkpoint_stay_removed)
 {
     for (uint64_t seed = 1; seed <= 4; seed++) cr_expect_eq(count_returned(seed, 1), 0);
+}
+
+static struct {
+    const struct env_ops *real;
+    struct env_ops ops;
+    struct job *job;
+} held;
+
+static void hold_removal(struct env *env, struct job *job)
+{
+    if (job->link.kind != JOURNAL_JOB_KIND || !journal_of_job(job)->is_removing) {
+        held.real->submit(env, job);
+        return;
+    }
+    held.job = job;
+    env->ops = held.real;
+}
+
+Test(cluster_full_disk, a_removal_that_was_queued_before_the_disk_filled_stays_done)
+{
+    for (uint64_t seed = 1; seed <= 4; seed++) {
+        struct cluster_rig r;
+        (void)open_five(&r, seed);
+        struct env *env = cluster_rig_owner(&r, 0)->env;
+        held.real = env->ops;
+        held.ops = *env->ops;
+        held.ops.submit = hold_removal;
+        held.job = NULL;
+        env->ops = &held.ops;
+        trim(&r, 30);
+        cluster_rig_run_ms(&r, 1000);
+        cr_assert_not_null(held.job);
+
+        fill_and_trim(&r);
+        env_submit(env, held.job);
+        cluster_rig_run_ms(&r, 1000);
+        cr_expect_eq(count_after_power_failure(&r), 0);
+    }
+}
+
+/* Removals are no longer synced after that write. */
+Test(cluster_full_disk, the_first_checkpoint_that_finds_space_again_is_durable)
+{
+    for (uint64_t seed = 1; seed <= 4; seed++) {
+        struct cluster_rig r;
+        struct sim_node *node = open_five(&r, seed);
+        fill_and_trim(&r);
+        cr_assert_not(exists(node, CHECKPOINT));
+        sim_disk_limit(node, UINT64_MAX / 2);
+        cluster_rig_run_ms(&r, 3000);
+        cluster_rig_write(&r, 0);
+        for (int i = 0; i < 100 && !exists(node, CHECKPOINT); i++) cluster_rig_run_ms(&r, 100);
+        cr_assert(exists(node, CHECKPOINT));
+        sim_node_power_fail(node);
+        cr_expect(exists(node, CHECKPOINT));
+        cluster_rig_close(&r);
+    }
+}
+
+static void replace_sync_all(struct sim_node *node, int (*sync_all)(struct fs *, const char *))
+{
+    static struct fs_ops ops;
+    ops = *node->fs.fs.ops;
+    ops.sync_all = sync_all;
+    node->fs.fs.ops = &ops;
+}
+
+/* Another program has written much to the file system. */
+static int sync_slowly(struct fs *fs, const char *path)
+{
+    (void)path;
+    ((struct sim_fs *)fs)->cost_us += 5000000;
+    return 0;
+}
+
+Test(cluster_full_disk, a_slow_sync_of_the_file_system_does_not_count_as_a_stalled_disk)
+{
+    struct cluster_rig r;
+    struct sim_node *node = open_five(&r, 1);
+    replace_sync_all(node, sync_slowly);
+    fill_and_trim(&r);
+    for (int i = 0; i < 60; i++) {
+        cluster_rig_run_ms(&r, 100);
+        cr_assert_not(cluster_rig_owner(&r, 0)->host.dirs[0].is_slow);
+    }
+    cr_assert_not(exists(node, CHECKPOINT));
+    cluster_rig_close(&r);
+}
+
+static int fail_sync(struct fs *fs, const char *path)
+{
+    (void)fs, (void)path;
+    return -ERR_IO;
+}
+
+/* Every later sync fails, too (fs.h). A broker that went on could never free its disk. */
+Test(cluster_full_disk, a_failed_sync_of_the_file_system_stops_a_broker_with_one_disk)
+{
+    struct cluster_rig r;
+    struct sim_node *node = open_five(&r, 1);
+    replace_sync_all(node, fail_sync);
+    fill_and_trim(&r);
+    cr_assert_neq(node->state, SIM_RUNNING);
+    cr_assert(exists(node, CHECKPOINT));
+    cluster_rig_close(&r);
 }
 
 /* ---- Moves ---- */

@@ -5,9 +5,11 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "journal/format/files.h"
 #include "tests/unit/journal/journal_rig.h"
 
 static struct rig *const r = &suite_rig;
+static struct removals synced_removals = {.must_sync = true};
 
 TestSuite(journal_retention, .init = rig_begin, .fini = rig_end);
 
@@ -108,9 +110,9 @@ Test(journal_retention, when_all_segments_expire_a_new_segment_begins_and_the_en
 
 Test(journal_retention, a_synced_removal_is_durable_before_any_other_file_goes)
 {
+    r->options.removals = &synced_removals;
     fill_ten();
     journal_set_start(r->j, 150);
-    journal_sync_removals(r->j, true);
     uint32_t syncs = r->disk.syncs;
     r->disk.names_left = 2; /* Only the first log is renamed. */
     journal_remove_below(r->j, 150);
@@ -355,6 +357,54 @@ Test(journal_retention, a_recovery_completes_the_move_to_the_quarantine)
     rig_open(r);
     cr_assert_eq(journal_start(r->j), end);
     cr_assert_eq(count_files(KEPT_SEGMENTS), count);
+}
+
+/* Removes the segments below offset 200, and keeps those from `keep_from` on. The process dies
+ * after `steps` changes of names. Returns whether all were removed by then. */
+static bool remove_until_crash(bool in_recovery, int64_t keep_from, uint32_t steps)
+{
+    r->options.removals = &synced_removals;
+    fill_ten();
+    int64_t bases[16], end = journal_segment_at(r->j, 200).base;
+    uint32_t count = 0, gone = 0;
+    for (int64_t at = 0; at < end; at = journal_segment_at(r->j, at).end_offset)
+        bases[count++] = at;
+    raise_start(end, keep_from);
+    r->options.start_offset = end;
+    r->options.kept = journal_kept(r->j);
+    uint32_t syncs = r->disk.syncs;
+    r->disk.names_left = steps + 1;
+    if (in_recovery) {
+        rig_kill(r);
+        rig_open(r);
+    } else {
+        journal_remove_below(r->j, end);
+        rig_run_all(r);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        if (rig_exists(r, files_segment(".", bases[i], ".log").text)) continue;
+        cr_assert_eq(gone++, i, "a gap after %u steps", steps);
+    }
+    cr_assert_geq(r->disk.syncs - syncs, gone);
+    if (gone == count && keep_from < end) cr_assert_gt(count_files(KEPT_SEGMENTS), 0);
+    rig_end();
+    rig_begin();
+    return gone == count;
+}
+
+/* Without a stored start offset, recovery would truncate the log at a gap. */
+Test(journal_retention, synced_removals_take_the_oldest_segment_first_also_if_later_ones_are_kept)
+{
+    for (uint32_t steps = 0; !remove_until_crash(false, 100, steps); steps++)
+        cr_assert_lt(steps, 100);
+}
+
+Test(journal_retention, a_recovery_removes_segments_in_the_same_way)
+{
+    for (int64_t keep_from = 100; keep_from <= 200; keep_from += 100) {
+        for (uint32_t steps = 0; !remove_until_crash(true, keep_from, steps); steps++)
+            cr_assert_lt(steps, 100);
+    }
 }
 
 Test(journal_retention, a_reset_keeps_such_segments_although_they_are_below_the_start)
