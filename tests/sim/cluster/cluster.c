@@ -383,17 +383,22 @@ const struct partition *cluster_replica(const struct cluster_node *n, struct uui
     return NULL;
 }
 
-bool cluster_is_corrupt(const struct cluster *c, const struct cluster_node *n, const char *topic,
+bool cluster_is_corrupt(const struct cluster *c, const struct cluster_node *n, struct uuid topic_id,
                         int32_t number)
 {
     for (uint32_t i = 0; i < c->corruption_count; i++) {
         const struct cluster_corruption *r = &c->corruptions[i];
-        if (n == NULL) return true;
-        if (r->broker == n->index && r->number == number && strcmp(r->topic, topic) == 0) {
+        if (r->broker == n->index && r->number == number && uuid_equal(r->topic_id, topic_id)) {
             return true;
         }
     }
     return false;
+}
+
+const char *cluster_corruption_path(const struct cluster_node *n,
+                                    const struct cluster_corruption *r)
+{
+    return sim_files_exist(n->node, r->deleted_path) ? r->deleted_path : r->path;
 }
 
 bool cluster_corruption_crc(const struct cluster_node *n, const struct cluster_corruption *r,
@@ -401,7 +406,7 @@ bool cluster_corruption_crc(const struct cluster_node *n, const struct cluster_c
 {
     struct fs *fs = sim_node_fs(n->node);
     struct file *file = NULL;
-    if (fs->ops->open(fs, r->path, FS_READ, &file) != 0) return false;
+    if (fs->ops->open(fs, cluster_corruption_path(n, r), FS_READ, &file) != 0) return false;
 
     uint8_t *batch = zeroed(r->batch_size);
     size_t got = 0;
@@ -418,7 +423,8 @@ void cluster_repair(void *node, const char *path, uint64_t at, uint8_t *bytes, s
     for (uint32_t i = 0; i < n->cluster->corruption_count; i++) {
         const struct cluster_corruption *r = &n->cluster->corruptions[i];
         if (r->broker != n->index || r->at < at || r->at >= at + size) continue;
-        if (strcmp(r->path, path) != 0 || bytes[r->at - at] != r->byte) continue;
+        if (strcmp(cluster_corruption_path(n, r), path) != 0 || bytes[r->at - at] != r->byte)
+            continue;
 
         uint32_t crc;
         if (cluster_corruption_crc(n, r, &crc) && crc == r->batch_crc) bytes[r->at - at] = r->was;

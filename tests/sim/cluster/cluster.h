@@ -363,6 +363,7 @@ struct cluster_corruption {
     char topic[32];
     int32_t number;
     char path[192];
+    char deleted_path[192]; /* While the broker keeps the replica of a deleted topic. */
     uint64_t at;
     uint8_t was;  /* The original byte. */
     uint8_t byte; /* The corrupt byte. */
@@ -461,9 +462,13 @@ void cluster_directory(const struct cluster_node *n, const char *topic, struct u
 const struct partition *cluster_replica(const struct cluster_node *n, struct uuid topic_id,
                                         int32_t number);
 
-/* True if the replica has an injected corruption. NULL: any replica. */
-bool cluster_is_corrupt(const struct cluster *c, const struct cluster_node *n, const char *topic,
+/* True if the replica has an injected corruption. */
+bool cluster_is_corrupt(const struct cluster *c, const struct cluster_node *n, struct uuid topic_id,
                         int32_t number);
+
+/* Where the segment is now. A broker renames its directory later than the metadata change. */
+const char *cluster_corruption_path(const struct cluster_node *n,
+                                    const struct cluster_corruption *r);
 
 /* Computes the checksum of what is now in the place of the corrupt batch. Returns false if the file
  * cannot be read there. */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/partition/storage/directory.h"
 #include "broker/shard.h"
 #include "broker/state/state.h"
 #include "common/base/check.h"
@@ -113,6 +114,11 @@ static bool draw_position(struct prng *prng, struct cluster_node *n, const struc
     *out = (struct cluster_corruption){.broker = n->index, .number = p->key.partition};
     (void)snprintf(out->topic, sizeof out->topic, "%.31s", p->topic);
     (void)snprintf(out->path, sizeof out->path, "%s/%020" PRId64 ".log", dir, x.segment);
+    char deleted[FS_PATH_MAX];
+    directory_deleted_path(cluster_dir(n, p->dir), p->topic, p->key.partition, p->key.topic_id,
+                           deleted);
+    CHECK(snprintf(out->deleted_path, sizeof out->deleted_path, "%s/%020" PRId64 ".log", deleted,
+                   x.segment) < (int)sizeof out->deleted_path);
     out->at = draw_byte(prng, x.at, x.size);
     out->batch_at = x.at;
     out->batch_size = x.size;
@@ -140,16 +146,6 @@ static bool read_byte(struct cluster_node *n, const struct cluster_corruption *c
     return rc == 0 && got == 1;
 }
 
-/* The topic is deleted, and can be restored with its data. */
-static bool may_return(const struct nemesis *n, const struct cluster_corruption *corruption)
-{
-    const struct meta_deleted *x;
-    for (x = n->oracles->committed_image.deleted; x != NULL; x = x->hh.next) {
-        if (strcmp(x->topic->name, corruption->topic) == 0) return true;
-    }
-    return false;
-}
-
 void disk_faults_prune(struct nemesis *n)
 {
     struct cluster *c = n->cluster;
@@ -157,7 +153,7 @@ void disk_faults_prune(struct nemesis *n)
         uint32_t crc;
         struct cluster_node *node = &c->brokers[c->corruptions[i].broker];
         bool is_read = cluster_corruption_crc(node, &c->corruptions[i], &crc);
-        if (is_read ? crc == c->corruptions[i].batch_crc : may_return(n, &c->corruptions[i])) {
+        if (is_read && crc == c->corruptions[i].batch_crc) {
             i++;
         } else {
             c->corruptions[i] = c->corruptions[--c->corruption_count];
@@ -231,7 +227,8 @@ void disk_faults_revert(struct nemesis *n)
         const struct cluster_corruption *corruption = &c->corruptions[i];
         uint32_t bit = (uint32_t)__builtin_ctz((uint32_t)(corruption->was ^ corruption->byte));
         if (!is_alone(&n->oracles->committed_image, corruption)) continue;
-        (void)!sim_disk_flip(c->brokers[corruption->broker].node, corruption->path, corruption->at,
+        const struct cluster_node *node = &c->brokers[corruption->broker];
+        (void)!sim_disk_flip(node->node, cluster_corruption_path(node, corruption), corruption->at,
                              bit);
         n->reverted =
             grown32(n->reverted, n->reverted_count, &n->reverted_capacity, sizeof *corruption);
@@ -248,7 +245,7 @@ static bool has_valid_copy(struct nemesis *n, const struct meta_topic *t,
     for (uint32_t i = 0; i < p->isr.count; i++) {
         struct cluster_node *other = &n->cluster->brokers[p->isr.ids[i] - 1];
         if (p->isr.ids[i] == id) continue;
-        if (cluster_is_corrupt(n->cluster, other, t->name, number)) return false;
+        if (cluster_is_corrupt(n->cluster, other, t->id, number)) return false;
         if (!nemesis_is_known(n, other)) continue;
         uint32_t part = history_part(n->oracles->history, t->id, t->name, number);
         int64_t end = n->oracles->history->parts[part].committed_end;
@@ -299,7 +296,7 @@ static bool inject_corruption(struct nemesis *n, struct cluster_node *node, uint
             number = (int32_t)i;
         }
     }
-    if (chosen == NULL || cluster_is_corrupt(c, node, chosen->name, number)) return false;
+    if (chosen == NULL || cluster_is_corrupt(c, node, chosen->id, number)) return false;
     const struct partition *p = cluster_replica(node, chosen->id, number);
     if (p == NULL || !has_valid_copy(n, chosen, &chosen->partitions[number], number, id))
         return false;
@@ -421,7 +418,7 @@ bool disk_faults_maybe_inject(struct nemesis *n, const struct fault_order *order
     if (kind == FAULT_corruption) return inject_corruption(n, node, order->draw);
     if (kind == FAULT_corruption_controller && !nemesis_may_wipe_controller(n)) return false;
     /* One corrupt replica and another offline one would need an operator's decision. */
-    if (kind == FAULT_dead_dir && cluster_is_corrupt(n->cluster, NULL, NULL, 0)) return false;
+    if (kind == FAULT_dead_dir && n->cluster->corruption_count > 0) return false;
 
     nemesis_order(n, order);
     return true;

@@ -11,7 +11,7 @@
  *
  * Replica corruption: one bit is flipped in a batch below a replica's high watermark. Another ISR
  * member has a complete, valid copy for the repair. The fault ends when the bytes are replaced or
- * deleted, or when no other replica is in sync.
+ * deleted, or when no other replica is in sync. The replica of a deleted topic keeps them.
  */
 #ifndef TESTS_SIM_FAULTS_DISK_FAULTS_H
 #define TESTS_SIM_FAULTS_DISK_FAULTS_H

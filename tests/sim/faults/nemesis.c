@@ -117,8 +117,7 @@ bool nemesis_may_lose_disk(const struct nemesis *n, const struct cluster_node *n
         const struct cluster_node *other = &n->cluster->brokers[i];
         if (other->has_lost || other->is_mistaken) return false;
     }
-    if (cluster_is_corrupt(n->cluster, NULL, NULL, 0))
-        return false; /* This may be the remaining replica. */
+    if (n->cluster->corruption_count > 0) return false; /* This may be the remaining replica. */
     int32_t id = (int32_t)node->index + 1;
     if (is_kept_for_undelete(n, id)) return false;
     const struct meta_image *image = &n->oracles->committed_image;

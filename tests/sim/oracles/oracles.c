@@ -104,13 +104,13 @@ static void read_committed(struct oracles *o, struct cluster_node *n, const stru
 
     char dir[512];
     cluster_directory(n, p->topic, p->key.topic_id, p->key.partition, dir, sizeof dir);
-    struct reading reading = {.o = o,
-                              .part = part,
-                              .who = sim_node_name(n->node),
-                              .is_internal = is_internal,
-                              .log_start = p->replica.log_start,
-                              .is_corrupt =
-                                  cluster_is_corrupt(o->cluster, n, p->topic, p->key.partition)};
+    struct reading reading = {
+        .o = o,
+        .part = part,
+        .who = sim_node_name(n->node),
+        .is_internal = is_internal,
+        .log_start = p->replica.log_start,
+        .is_corrupt = cluster_is_corrupt(o->cluster, n, p->key.topic_id, p->key.partition)};
     view->log.is_compacted = o->history->parts[part].is_compacted || topic->name[0] == '_';
     view->log.repair = cluster_repair;
     view->log.repair_arg = n;
@@ -231,7 +231,7 @@ static void check_ends(struct oracles *o, struct cluster_node *n, const struct p
     if (r->high_watermark < view->watermark && r->log_start < r->written) {
         struct excused what = excused_part(o->history, part, r->high_watermark, view->watermark);
         bool is_refetched = r->high_watermark >= view->gap_from || view->is_corrupt ||
-                            cluster_is_corrupt(o->cluster, n, p->topic, p->key.partition);
+                            cluster_is_corrupt(o->cluster, n, p->key.topic_id, p->key.partition);
         if (is_refetched && exception_use(EXCEPTION_refetched_log, what)) return;
         if (has_cut_other_epochs(p, view)) {
             const struct part_info *log = &o->history->parts[part];
