@@ -379,9 +379,11 @@ static int load_ended_entries(struct tier_sweep *s, struct store_call *c)
 /* Returns the lowest offset of the forks that a manifest lacks. NULL lacks all. */
 static int64_t common_end(const struct tier_sweep *s, const struct manifest *m)
 {
-    if (m == NULL || m->histories.count == 0) return history_kept_end(&s->histories, -1);
+    const struct histories none = {0}, *known = m != NULL ? &m->histories : &none;
+    if (history_missed_recovery(&s->histories, known)) return 0;
+    if (known->count == 0) return history_kept_end(&s->histories, -1);
 
-    return history_compare(&s->histories, &m->histories).common_end;
+    return history_compare(&s->histories, known).common_end;
 }
 
 /* Returns the offset below which the present history has the records of an object. It is from the

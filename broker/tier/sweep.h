@@ -21,7 +21,9 @@
  *       lists. An object is from before each fork that the manifest before it lacks. The epoch in
  *       its name proves nothing, because metadata that were lost may have used it. While
  *       the last copy of another history has an entry, all objects count as from before a fork at
- *       offset 0. An object with offsets in a gap gets an entry, too, whatever its history is.
+ *       offset 0. The fork after a recovery of the quorum counts as one at offset 0, too: its
+ *       offset speaks only for the elected log, and another may have led without a fork.
+ *       An object with offsets in a gap gets an entry, too, whatever its history is.
  *       A gap is where the sweep has not seen a committed object with its full size. So is
  *       such an object of an entry that is a last copy, but only for objects with lower names:
  *       an earlier version of a copy, or a failed upload, may have its records.

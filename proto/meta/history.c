@@ -281,6 +281,20 @@ int64_t history_missed_election(const struct histories *partition, const struct 
     return offset;
 }
 
+/* Without an ID, the fork of a recovery is at offset 0 anyway. */
+bool history_missed_recovery(const struct histories *partition, const struct histories *log)
+{
+    for (uint32_t i = partition->count; i-- > 0;) {
+        const struct log_history *x = &partition->list[i];
+        if (x->id == 0) continue;
+        for (uint32_t k = 0; k < log->count; k++) {
+            if (log->list[k].id == x->id) return false;
+        }
+        if (x->cause == HISTORY_AFTER_RECOVERY) return true;
+    }
+    return false;
+}
+
 /* ---- Between a mirror and its source. ---- */
 
 /* Returns how far the link of one side reaches into the current history of the other; -1: there is

@@ -97,6 +97,10 @@ int64_t history_missed_cut(const struct histories *partition, const struct histo
 int64_t history_missed_election(const struct histories *partition, const struct histories *log,
                                 int32_t epoch_end);
 
+/* Returns whether the log has not followed an election after a recovery of the quorum. The common
+ * end then proves nothing: restored controllers may have let either log lead without a fork. */
+bool history_missed_recovery(const struct histories *partition, const struct histories *log);
+
 /* Returns the histories of a log. `recorded` is what its directory states, and may be empty.
  * last_epoch is that of its last record, or -1; leader_epoch is the partition's. */
 struct histories history_of_log(const struct histories *partition, int32_t leader_epoch,

@@ -40,20 +40,6 @@ static bool lacks_only(bool (*is_of_kind)(int32_t cause), const struct meta_part
     return false;
 }
 
-/* Without an ID, the fork of a recovery is at offset 0 anyway. */
-static bool has_missed_recovery(const struct histories *all, const struct histories *log)
-{
-    for (uint32_t i = all->count; i-- > 0;) {
-        const struct log_history *x = &all->list[i];
-        if (x->id == 0) continue;
-        for (uint32_t k = 0; k < log->count; k++) {
-            if (log->list[k].id == x->id) return false;
-        }
-        if (x->cause == HISTORY_AFTER_RECOVERY) return true;
-    }
-    return false;
-}
-
 bool verdict_has_missed_recovery(const struct meta_partition *state,
                                  const struct histories *recorded, int32_t last_epoch)
 {
@@ -61,7 +47,7 @@ bool verdict_has_missed_recovery(const struct meta_partition *state,
 
     const struct histories all = meta_histories(state);
     const struct histories log = meta_log_histories(state, recorded, last_epoch);
-    return has_missed_recovery(&all, &log);
+    return history_missed_recovery(&all, &log);
 }
 
 int64_t verdict_common_end(const struct meta_partition *state, const struct histories *recorded,

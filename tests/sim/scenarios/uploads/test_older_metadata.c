@@ -214,6 +214,13 @@ static void delete_manifests(void)
     }
 }
 
+static void delete_last_manifest(void)
+{
+    struct remote_key last =
+        layout_object(upload_rig_dir(r, 0).text, OBJECT_MANIFEST, upload_rig_tier(r, 0)->manifest);
+    sim_object_delete(sim_bucket_find(&r->cluster.s3.bucket, last.text));
+}
+
 static void lose_first_uploads(const char *at_backup)
 {
     struct cluster_options o = upload_rig_options(1);
@@ -289,9 +296,7 @@ Test(older_metadata, the_objects_in_a_gap_of_the_manifest_are_saved)
     upload_rig_fill(r, 0, 20);
     cluster_rig_run_ms(r, 3000);
     cr_assert_eq(journal_start(first()->journal), 40);
-    struct remote_key last =
-        layout_object(upload_rig_dir(r, 0).text, OBJECT_MANIFEST, upload_rig_tier(r, 0)->manifest);
-    sim_object_delete(sim_bucket_find(&r->cluster.s3.bucket, last.text));
+    delete_last_manifest();
 
     recover_from_backup();
     upload_rig_set(r, "file.delete.delay.ms=1000");
@@ -713,6 +718,7 @@ static uint64_t write_two_histories(int shared_count, int restart_count)
     for (int i = 0; i < 3; i++) start_only(0);
     upload_rig_set(r, "min.insync.replicas=1");
     put_keys(15);
+    cluster_rig_run_ms(r, 6000); /* The checkpoint gets the high watermark. */
     uint64_t log_bytes = journal_bytes_between(first()->journal, shared_count, shared_count + 15);
     back_up_controller();
 
@@ -783,6 +789,24 @@ Test(older_metadata, nor_one_within_the_log)
     expect_kept_despite_empty_manifest(10, 6);
 }
 
+/* Only broker 0 has the records from 12 to 26. An upload of broker 1 has others from 12 to 19. */
+Test(older_metadata, an_unlisted_object_of_the_other_history_is_saved_below_the_fork_too)
+{
+    write_two_histories(12, 1);
+    upload_rig_set(r, "min.insync.replicas=1 file.delete.delay.ms=10000000");
+    put_keys(10);
+    cluster_rig_run_ms(r, OWNER_WAIT_MS);
+    cr_assert_eq(upload_rig_tier(r, 0)->end, 20);
+    delete_last_manifest();
+
+    recover_first_history();
+    cluster_rig_run_ms(r, 3 * UPLOAD_SWEEP_MS);
+    cr_assert_eq(meta_partition_find(first()->host->image, r->topic_id, 0)->history.fork_offset,
+                 27);
+    struct bucket_entries entries = upload_rig_entries(r, 0, KEPT_UNLISTED);
+    cr_expect(entries.last_copy_count > 0 && entries.start == 10 && entries.end == 20);
+}
+
 /* ---- Restored controllers elect a member of their ISR, so nothing forks. ---- */
 
 static void kill_leader(void)
@@ -850,9 +874,7 @@ Test(older_metadata, nor_does_it_hide_those_of_a_copy)
 Test(older_metadata, an_object_after_the_last_of_those_manifests_is_saved_too)
 {
     upload_after_backup(ENABLE " " LOCAL);
-    struct remote_key last =
-        layout_object(upload_rig_dir(r, 0).text, OBJECT_MANIFEST, upload_rig_tier(r, 0)->manifest);
-    sim_object_delete(sim_bucket_find(&r->cluster.s3.bucket, last.text));
+    delete_last_manifest();
     expect_saved_after_restore();
     cr_expect_eq(upload_rig_entries(r, 0, KEPT_OTHER_CLUSTER).count, 1);
     cr_expect_gt(upload_rig_entries(r, 0, KEPT_UNLISTED).count, 0);
