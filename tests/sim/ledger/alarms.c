@@ -209,9 +209,10 @@ static void check_cause(const struct cluster *c, const struct partition *p, int3
 
 /* ---- [wide] ---- */
 
-/* For an offset below the log's end. */
-static bool lacks_batch(const struct partition *p, int64_t offset, int32_t batch_epoch)
+bool alarms_lacks_batch(const struct partition *p, int64_t offset, int32_t batch_epoch)
 {
+    if (offset >= journal_assigned(p->journal)) return true;
+
     const struct epochs *epochs = journal_epochs(p->journal);
     /* The log has deleted what is below its start, but it never had a later leader's batch. */
     if (offset < partition_log_start(p))
@@ -228,12 +229,13 @@ static int64_t first_missing(const struct ledger_log *log, const struct partitio
     int64_t first = journal_assigned(p->journal);
     for (uint32_t i = 0; i < log->count; i++) {
         const struct ledger_entry *e = log->entries[i];
-        if (e->base_offset < first && lacks_batch(p, e->base_offset, e->batch_epoch))
+        if (e->base_offset < first && alarms_lacks_batch(p, e->base_offset, e->batch_epoch))
             first = e->base_offset;
     }
     for (uint32_t i = 0; i < log->marker_count; i++) {
         const struct ledger_marker *m = &log->markers[i];
-        if (m->offset < first && lacks_batch(p, m->offset, m->batch_epoch)) first = m->offset;
+        if (m->offset < first && alarms_lacks_batch(p, m->offset, m->batch_epoch))
+            first = m->offset;
     }
     return first;
 }

@@ -101,6 +101,7 @@ static bool visit_batch(void *scan, struct slice batch, const struct record_batc
          ledger_parse_next(&p, &parsed);) {
         struct ledger_entry *e = ledger_add(s->log, &parsed, header, s->leader_epoch);
         if (e->committed_at.index == 0) e->committed_at = meta_position_of(s->image);
+        if (e->lacked_until_us == UINT64_MAX) e->lacked_until_us = sim_now_us(s->log->ledger->sim);
         /* The leader has it again, but may be about to apply an older retention. */
         if (e->exception != EXCEPTION_older_retention && e->base_offset >= s->log->start)
             e->excepted &= (uint16_t)~parsed.records;
@@ -216,9 +217,12 @@ static void read_leader(struct scan *s, const struct cluster_node *n, const stru
     bool is_same = s->leader_epoch == r->leader_epoch && r->high_watermark >= s->high_watermark &&
                    s->truncation_count == p->steps.truncation_count;
     if (is_same && r->high_watermark == s->high_watermark) return;
-    if (!is_same) note_election(s->log, p->host->image);
 
-    if (!is_same) begin_scan(s, n, p);
+    if (!is_same) {
+        note_election(s->log, p->host->image);
+        failovers_on_leader(s->log, p);
+        begin_scan(s, n, p);
+    }
     read_on(s, n, p);
 }
 

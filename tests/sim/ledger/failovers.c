@@ -35,6 +35,19 @@ void failovers_after_turn(struct ledger_cluster *c, const struct cluster_node *n
     }
 }
 
+void failovers_on_leader(struct ledger_log *log, const struct partition *leader)
+{
+    const struct meta_partition *state = ledger_partition(log);
+    bool is_deposed = state != NULL && state->leader_epoch > leader->replica.leader_epoch;
+    if (!log->cluster->is_past_guarantees || is_deposed) return;
+
+    for (uint32_t i = 0; i < log->count; i++) {
+        struct ledger_entry *e = log->entries[i];
+        if (alarms_lacks_batch(leader, e->base_offset, e->batch_epoch))
+            e->lacked_until_us = UINT64_MAX;
+    }
+}
+
 /* Returns those of the entry's `records` whose absence no statement or request explains. */
 static uint16_t unexplained(const struct ledger_entry *e, uint16_t records)
 {
@@ -77,6 +90,9 @@ void ledger_reported_complete(const struct ledger_log *copy, const struct ledger
         if (missing == 0) continue;
         if (is_of_unknown_successor(e, until_us) &&
             ledger_use(EXCEPTION_deposed_source, e, missing))
+            continue;
+        /* The source's own statement is not due yet, and the loss may still be undone. */
+        if (e->lacked_until_us >= until_us && ledger_use(EXCEPTION_lost_at_source, e, missing))
             continue;
 
         sim_violation(

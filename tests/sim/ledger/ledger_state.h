@@ -50,6 +50,7 @@ struct ledger_entry {
     bool has_other_commit;    /* Aborted here, but the bucket may have its commit. */
     uint64_t fault_us;        /* When a fault last destroyed a copy; 0: never. */
     uint64_t found_us;        /* The found_us of its object, when a fault destroyed that. */
+    uint64_t lacked_until_us; /* By its log's leaders. 0: never; UINT64_MAX: it still is. */
     uint32_t removed_by;      /* Bit per broker: its removal below the local start is judged. */
     uint16_t excused;         /* Left out by a restore that said so, or by an adoption. */
     uint16_t compacted;       /* asked_note_removal() */
@@ -307,6 +308,9 @@ void alarms_inherit(struct ledger_cluster *copy, const struct ledger_cluster *or
 void alarms_close(struct ledger_cluster *c);
 void alarms_follow_metadata(struct ledger_cluster *c, const struct meta_image *image);
 void alarms_after_turn(const struct cluster_node *n, uint32_t shard);
+struct partition;
+/* Returns whether the replica's end or its epochs show that it has never had that batch. */
+bool alarms_lacks_batch(const struct partition *p, int64_t offset, int32_t batch_epoch);
 
 /* buckets.c. The first three are for the hooks of the watcher. */
 void buckets_on_change(void *ledger, const struct sim_node *node, const char *method,
@@ -377,7 +381,6 @@ void asked_follow_adoption(struct ledger_log *log, const struct cluster *writer,
 bool asked_untier(const struct ledger_log *log);
 /* After a broker's turn. It trusts a small jump of its clock. */
 void asked_follow_clock(const struct cluster_node *n);
-struct partition;
 void asked_follow_tiering(struct ledger_log *log, const struct partition *p);
 void asked_follow_retention(struct ledger_log *log, const struct partition *leader);
 /* [trimmed], in trims.c. */
@@ -401,6 +404,8 @@ void copies_on_checkpoint(struct ledger_log *log, const struct cluster_node *n,
                           const struct checkpoint_state *c);
 
 /* failovers.c */
+/* Before the log of a new leader is read. Notes the entries that it lacks. */
+void failovers_on_leader(struct ledger_log *log, const struct partition *leader);
 void failovers_after_turn(struct ledger_cluster *c, const struct cluster_node *n, uint32_t shard);
 
 /* links.c. After each turn of a leader. */

@@ -97,6 +97,11 @@
       "A failover lacks records that a copy of the source lacks, too. The mirror was connected " \
       "to that copy at the time that the failover names, or later.", \
       "When the mirror has left the copy.") \
+    X(lost_at_source, "[unreported]", \
+      "A failover lacks records that the source's own leader lacked at the time that the " \
+      "failover names, or later. After a mistake such as restored controllers, the source may " \
+      "not know of that loss yet.", \
+      "When a leader of the source has them again.") \
     X(unknown_fork, "[wide]", \
       "A log has missed a fork of its history, and the report begins at the offset of that fork. " \
       "The records may be equal for longer, but no log that has reported proves it. After a " \
