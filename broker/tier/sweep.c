@@ -290,6 +290,7 @@ static bool is_trimmed(const struct tier_sweep *s, const struct kept_entry *entr
     const struct manifest *m = &entry->manifest;
     if (entry->reason != KEPT_SOURCE_START && entry->reason != KEPT_REPLACED) return false;
     if (m->histories.count == 0 || m->end > s->trim) return false;
+    if (entry->is_last_copy && history_missed_recovery(&s->histories, &m->histories)) return false;
 
     return m->end <= history_compare(&s->histories, &m->histories).common_end;
 }
@@ -379,22 +380,28 @@ static int load_ended_entries(struct tier_sweep *s, struct store_call *c)
 /* Returns the lowest offset of the forks that a manifest lacks. NULL lacks all. */
 static int64_t common_end(const struct tier_sweep *s, const struct manifest *m)
 {
-    const struct histories none = {0}, *known = m != NULL ? &m->histories : &none;
-    if (history_missed_recovery(&s->histories, known)) return 0;
-    if (known->count == 0) return history_kept_end(&s->histories, -1);
+    if (m == NULL || m->histories.count == 0) return history_kept_end(&s->histories, -1);
 
-    return history_compare(&s->histories, known).common_end;
+    return history_compare(&s->histories, &m->histories).common_end;
 }
 
 /* Returns the offset below which the present history has the records of an object. It is from the
  * history of the manifest `since`, or from a later one. Its name can only speak against it. */
-static int64_t proved_end(const struct tier_sweep *s, struct object_id id,
-                          const struct manifest *since)
+static int64_t kept_end(const struct tier_sweep *s, struct object_id id,
+                        const struct manifest *since)
 {
     int64_t end = common_end(s, since), by_name = history_kept_end(&s->histories, id.leader_epoch);
     if (by_name < end) end = by_name;
     if (s->lacks_fork || id.leader_epoch > s->leader_epoch) end = 0;
     return end > s->base.start ? end : s->base.start;
+}
+
+/* The same for an object that may be of another log than the one that a recovery has elected. */
+static int64_t proved_end(const struct tier_sweep *s, struct object_id id,
+                          const struct manifest *since)
+{
+    const struct histories none = {0}, *known = since != NULL ? &since->histories : &none;
+    return history_missed_recovery(&s->histories, known) ? s->base.start : kept_end(s, id, since);
 }
 
 static bool may_fill_gap(const struct tier_sweep *s, struct object_id id, int64_t from, int64_t end)
@@ -450,7 +457,7 @@ static int load_earlier(struct tier_sweep *s, struct store_call *c, struct swept
                         history_kept_end(&s->histories, o->id.leader_epoch) == INT64_MAX;
     o->uses |= use_of(o);
     /* The end of tiering relies on the log, which a later fork may have shortened. */
-    bool is_in_log = s->base.is_copy && proved_end(s, o->id, &s->walked) == INT64_MAX;
+    bool is_in_log = s->base.is_copy && s->walked.end <= kept_end(s, o->id, &s->walked);
     begin_walk(s, s->walked.is_copy || is_in_log ? use_of(o) : USE_EARLIER);
     return 0;
 }
@@ -510,6 +517,24 @@ static bool is_proved(const struct tier_sweep *s, const struct swept_object *o,
     return end <= proved;
 }
 
+/* The loss of the quorum fails each running round. The next one begins at the same offset. */
+static int save_unless_repeated(struct tier_sweep *s, struct store_call *c, struct swept_object *o,
+                                const struct object_entry *object)
+{
+    struct object_finder finder = {.manifest = &s->manifest};
+    const struct object_entry *listed = NULL;
+    bool is_repeated = false;
+    int rc = s->has_recovery ? finder_at(&finder, c, object->base_offset, &listed) : 0;
+    if (rc == 0 && listed != NULL && listed->origin == 0 && is_stored(s, listed))
+        rc = unlisted_is_prefix(c, s->dir.text, object, listed, &is_repeated);
+    finder_close(&finder);
+    if (is_repeated || (rc != 0 && !object_is_lost(rc))) return rc;
+
+    rc = put_unlisted(s, c, layout_object(s->dir.text, OBJECT_DATA, o->id).text, object);
+    if (rc == 0) o->uses |= USE_ENTRY;
+    return rc;
+}
+
 static int judge_unlisted(struct tier_sweep *s, struct store_call *c, struct swept_object *o)
 {
     int64_t proved;
@@ -520,10 +545,7 @@ static int judge_unlisted(struct tier_sweep *s, struct store_call *c, struct swe
     struct stored_object stored = {.id = o->id, .size_bytes = o->size_bytes};
     struct object_entry object;
     rc = unlisted_load_entry(c, key.text, &stored, &object);
-    if (rc == 0 && !is_proved(s, o, &object, proved)) {
-        rc = put_unlisted(s, c, key.text, &object);
-        if (rc == 0) o->uses |= USE_ENTRY;
-    }
+    if (rc == 0 && !is_proved(s, o, &object, proved)) rc = save_unless_repeated(s, c, o, &object);
     if (!object_is_lost(rc)) return rc;
 
     o->uses |= USE_UNREADABLE; /* The next sweep may get it intact. */

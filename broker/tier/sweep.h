@@ -22,7 +22,9 @@
  *       its name proves nothing, because metadata that were lost may have used it. While
  *       the last copy of another history has an entry, all objects count as from before a fork at
  *       offset 0. The fork after a recovery of the quorum counts as one at offset 0, too: its
- *       offset speaks only for the elected log, and another may have led without a fork.
+ *       offset speaks only for the elected log, and another may have led without a fork. That
+ *       does not hold for the end of tiering. After a recovery, no object gets an entry if a
+ *       committed one begins with the same batches.
  *       An object with offsets in a gap gets an entry, too, whatever its history is.
  *       A gap is where the sweep has not seen a committed object with its full size. So is
  *       such an object of an entry that is a last copy, but only for objects with lower names:

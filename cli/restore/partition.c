@@ -116,8 +116,11 @@ static void limit_saved_start(struct search *s)
     if (!s->has_manifest || object_id_compare(s->tier.manifest, saved->manifest) <= 0) return;
 
     int32_t known_epoch = -1;
-    if (object_id_compare(s->manifest.previous, saved->manifest) == 0)
+    if (object_id_compare(s->manifest.previous, saved->manifest) == 0) {
         known_epoch = (int32_t)lower(saved->manifest.leader_epoch, saved->end_epoch);
+    } else if (history_missed_recovery(&s->manifest.histories, &(struct histories){0})) {
+        saved->start = 0; /* If the backup is of the same log, the manifest has its start. */
+    }
     saved->start = lower(saved->start, history_kept_end(&s->manifest.histories, known_epoch));
 }
 

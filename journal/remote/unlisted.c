@@ -109,3 +109,38 @@ int unlisted_load_epochs(struct store_call *c, const char *key, const struct obj
     object_index_close(&index);
     return rc;
 }
+
+/* Returns whether the two differ at most from the last block of `part` on, which is no larger. */
+static bool has_first_blocks(const struct object_index *whole, const struct object_index *part)
+{
+    if (whole->block_count < part->block_count) return false;
+
+    uint32_t last = part->block_count - 1;
+    for (uint32_t i = 0; i < last; i++) {
+        const struct object_block *a = &whole->blocks[i], *b = &part->blocks[i];
+        if (a->size != b->size || a->crc != b->crc) return false;
+    }
+    return whole->blocks[last].size >= part->blocks[last].size;
+}
+
+int unlisted_is_prefix(struct store_call *c, const char *dir, const struct object_entry *part,
+                       const struct object_entry *whole, bool *out)
+{
+    *out = false;
+    if (whole->base_offset != part->base_offset || whole->end_offset < part->end_offset) return 0;
+
+    struct remote_key key = layout_object(dir, OBJECT_DATA, whole->id);
+    struct object_index own = {0}, other = {0};
+    int rc = remote_load_index(c, layout_object(dir, OBJECT_DATA, part->id).text, part, &own);
+    if (rc == 0) rc = remote_load_index(c, key.text, whole, &other);
+    if (rc == 0 && has_first_blocks(&other, &own)) {
+        uint32_t last = own.block_count - 1;
+        uint8_t *bytes = zeroed(other.blocks[last].size);
+        rc = remote_load_blocks(c, key.text, &other.blocks[last], 1, bytes);
+        *out = rc == 0 && crc32c(bytes, own.blocks[last].size) == own.blocks[last].crc;
+        free(bytes);
+    }
+    object_index_close(&other);
+    object_index_close(&own);
+    return rc;
+}

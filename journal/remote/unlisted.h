@@ -1,4 +1,5 @@
-/* unlisted.h -- reads a data object that no intact manifest lists, for `jackdaw restore`.
+/* unlisted.h -- reads a data object that no intact manifest lists, for `jackdaw restore` and
+ * the sweep.
  *
  * The index is at the end of the object, and its size follows from its two counts. Its checksum is
  * only in the manifest, so it is accepted if its blocks cover exactly the bytes before it.
@@ -16,6 +17,12 @@ MUST_USE int unlisted_load_entry(struct store_call *c, const char *key,
  * others only if the epoch changes. */
 MUST_USE int unlisted_load_epochs(struct store_call *c, const char *key,
                                   const struct object_entry *entry, struct epochs *epochs);
+
+/* Sets *out to whether `whole` begins with the batches of `part`, by the checksums of their blocks.
+ * Both are in `dir`. It reads the indexes and one block. */
+MUST_USE int unlisted_is_prefix(struct store_call *c, const char *dir,
+                                const struct object_entry *part, const struct object_entry *whole,
+                                bool *out);
 
 /* Pure. `tail` is the end of the object. Returns false if it does not have the whole index. */
 MUST_USE bool unlisted_find_index(struct slice tail, const struct stored_object *object,

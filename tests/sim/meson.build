@@ -111,7 +111,7 @@ test('cluster_uploads', executable('test_cluster_uploads', 'scenarios/uploads/te
   'scenarios/uploads/test_upload_checks.c', 'scenarios/uploads/test_older_metadata.c', 'scenarios/uploads/test_inherited.c',
   'scenarios/uploads/test_upload_lists.c', 'scenarios/uploads/test_recoveries.c', 'scenarios/uploads/test_restarts.c',
   'scenarios/uploads/test_takeovers.c', 'scenarios/uploads/test_sweeps.c', 'scenarios/uploads/test_cut_transactions.c',
-  'scenarios/uploads/test_late_uploads.c', 'scenarios/uploads/test_downloads.c',
+  'scenarios/uploads/test_late_uploads.c', 'scenarios/uploads/test_downloads.c', 'scenarios/uploads/test_recovered_forks.c',
   'scenarios/uploads/upload_rig.c', include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [cluster_rig, sim_world, raft, broker, replica, journal, controller, meta, proto, security, common]), env: no_fill, timeout: 120)
 
@@ -178,6 +178,6 @@ test('compaction_bound', executable('test_compaction_bound', 'scenarios/test_com
 
 test('cluster_commands', executable('test_cluster_commands', 'command/test_commands.c', 'command/test_bucket_commands.c',
   'command/test_hole_commands.c', 'command/test_lost_objects.c', 'command/test_ownership.c', 'command/test_quorum_commands.c',
-  'command/test_failover_commands.c', 'command/test_rewind_commands.c', 'command/test_cut_off_source.c',
+  'command/test_failover_commands.c', 'command/test_rewind_commands.c', 'command/test_cut_off_source.c', 'command/test_recovered_restore.c',
   'cluster/disk_log.c', 'scenarios/uploads/upload_rig.c', include_directories: root, c_args: unit_args, dependencies: [criterion, sim_command],
   link_with: [cluster_rig, sim_world, raft, broker, replica, journal, controller, meta, proto, security, common]), env: no_fill, timeout: 300)

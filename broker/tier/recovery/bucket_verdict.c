@@ -110,8 +110,10 @@ static bool agrees(const struct bucket_facts *f)
     if (end <= higher(f->found->start, f->local_start)) return !needs_proof || end <= m->common_end;
 
     int32_t own = epochs_of(f->log_epochs, end - 1), other = epochs_of(f->found_epochs, end - 1);
-    /* Compaction and downloads change the leader epoch of an offset. */
-    if (!f->found->is_copy && own >= 0 && other >= 0 && own != other) return false;
+    /* Compaction and downloads change the leader epoch of an offset. But after a recovery of the
+     * quorum, no fork need show that a copy is of another log. */
+    bool trusts_epochs = !f->found->is_copy || f->relation == META_RECOVERED;
+    if (trusts_epochs && own >= 0 && other >= 0 && own != other) return false;
     if (end <= m->common_end) return true;
 
     return own >= 0 && own == other && own < m->comparable_epoch_end && end <= m->comparable_end;

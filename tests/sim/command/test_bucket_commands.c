@@ -264,21 +264,10 @@ static void copy_cluster(bool saves)
     if (!saves) cluster_start_all(&r->cluster);
 }
 
-static void find_newest_backup(char name[64])
-{
-    const struct sim_bucket *b = &r->cluster.s3.bucket;
-    name[0] = '\0';
-    for (uint32_t i = 0; i < b->count; i++) {
-        const char *key = b->objects[i]->key, *last_part = strrchr(key, '/') + 1;
-        if (strstr(key, "/backups/") != NULL && strcmp(last_part, name) > 0)
-            (void)snprintf(name, 64, "%s", last_part);
-    }
-}
-
 /* The backup has the start offset 35. The history that replaces it has never deleted a record. */
 Test(bucket_commands, the_start_offset_in_a_backup_deletes_no_records_of_a_later_history)
 {
-    char backup[64];
+    char backup[UPLOAD_BACKUP_NAME_SIZE];
     open_with(1);
     upload_rig_set(r, "remote.storage.enable=true remote.upload.interval.ms=200");
     upload_rig_fill(r, 0, 20);
@@ -288,7 +277,7 @@ Test(bucket_commands, the_start_offset_in_a_backup_deletes_no_records_of_a_later
     run(0, "topics trim data-0 --before-offset 35");
     run(0, "configs set topic data retention.ms=-1"); /* It causes a backup. */
     cluster_rig_run_ms(r, 10000);
-    find_newest_backup(backup);
+    upload_rig_newest_backup(r, backup);
 
     copy_cluster(false);
     cluster_rig_run_ms(r, 30000);

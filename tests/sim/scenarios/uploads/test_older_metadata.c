@@ -8,71 +8,14 @@
 #include "broker/tier/types.h"
 #include "proto/config/topic_configs.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
-#include "proto/msg/cluster/elect_leaders.h"
 #include "tests/sim/scenarios/removal/quarantined.h"
-#include "tests/sim/scenarios/uploads/upload_rig.h"
+#include "tests/sim/scenarios/uploads/older_rig.h"
 #include "tests/sim/world/sim_files.h"
 #include "tests/sim/world/sim_watch.h"
 
-#define ENABLE "remote.storage.enable=true"
-#define LOCAL "local.retention.bytes=1"
-#define OWNER_WAIT_MS 130000
-#define BACKUP "/backup"
-
-static struct cluster_rig rig, *const r = &rig;
-
-static void close_rig(void)
-{
-    cluster_rig_close(r);
-}
-
 TestSuite(older_metadata, .fini = close_rig);
 
-static struct partition *first(void)
-{
-    return cluster_rig_partition(r, 0);
-}
-
-static struct cluster_node *controller(void)
-{
-    return &r->cluster.controllers[0];
-}
-
-static void start_all(void)
-{
-    cluster_start_all(&r->cluster);
-    for (uint32_t i = 0; i < r->cluster.options.broker_count; i++)
-        r->client.conns[i].retry_ms = 0; /* The client has no turns, so its clock stands still. */
-    cluster_rig_run_ms(r, 15000);
-}
-
 /* ---- A recovery loses that tiering was switched on. ---- */
-
-static void back_up_controller(void)
-{
-    cr_assert(sim_files_copy(controller()->node, CLUSTER_LOG_DIR, sim_files_archive(r->cluster.sim),
-                             BACKUP, SIM_COPY_CURRENT));
-}
-
-static void recover_quorum(void)
-{
-    for (uint32_t i = 0; i < r->cluster.options.broker_count; i++)
-        sim_node_kill(r->cluster.brokers[i].node);
-    sim_node_kill(controller()->node);
-    cr_assert(sim_files_copy(sim_files_archive(r->cluster.sim), BACKUP, controller()->node,
-                             CLUSTER_LOG_DIR, SIM_COPY_CURRENT));
-    r->cluster.options.controller.recover = CONTROLLER_RECOVER_DO;
-    cluster_start(controller());
-    cluster_rig_run_ms(r, 3000);
-    cr_assert_eq(sim_node_state(controller()->node), SIM_DOWN);
-    r->cluster.options.controller.recover = CONTROLLER_RECOVER_NO;
-}
-
-static void recover_from_backup(void)
-{
-    recover_quorum();
-    start_all();
-}
 
 static void make_backup(const char *before, const char *at_backup)
 {
@@ -329,29 +272,6 @@ Test(older_metadata, the_log_start_offset_does_not_rise_before_the_first_manifes
 }
 
 /* ---- A log of another history is elected after a recovery. ---- */
-
-/* The other broker leaves the ISR first. */
-static void start_only(uint32_t broker)
-{
-    sim_node_kill(r->cluster.brokers[1 - broker].node);
-    cluster_rig_run_ms(r, 3000);
-    sim_node_kill(r->cluster.brokers[broker].node);
-    cluster_rig_run_ms(r, 3000);
-    cluster_start(&r->cluster.brokers[broker]);
-    r->leader = broker;
-    r->client.conns[broker].retry_ms = 0;
-    cluster_rig_run_ms(r, 15000);
-}
-
-static void elect_unclean(void)
-{
-    struct elect_leaders_request q = {
-        .election_type = 1, .topic_partitions.count = -1, .timeout_ms = 30000};
-    cluster_rig_send(r, KAFKA_API_ELECT_LEADERS, &q);
-    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
-    cluster_rig_run_ms(r, 1000);
-    cr_assert(partition_leads(first()));
-}
 
 /* The logs diverge at 5. Broker 1 has later epochs than the election of broker 2, but it got them
  * from a restored controller that knew nothing of that election. */
@@ -619,19 +539,6 @@ Test(older_metadata, nor_if_the_log_ends_below_it)
     expect_kept_despite_start(22, 15);
 }
 
-static void restore_controller(const char *path)
-{
-    sim_node_kill(controller()->node);
-    cr_assert(sim_files_copy(sim_files_archive(r->cluster.sim), path, controller()->node,
-                             CLUSTER_LOG_DIR, SIM_COPY_CURRENT));
-    cluster_start(controller());
-}
-
-static void put_keys(int count)
-{
-    for (int key = 0; key < count; key++) upload_rig_put(r, 0, key, false);
-}
-
 /* Retention raises the start of broker 0. Restored controllers then elect broker 1 from their ISR,
  * so its `count` records are later, but have an earlier leader epoch. Returns their size. */
 static uint64_t write_below_start(const char *settings, int count)
@@ -703,47 +610,11 @@ Test(older_metadata, nor_if_a_log_that_ends_below_it_is_elected)
     expect_in_quarantine(1, log_bytes);
 }
 
-/* Both brokers have `shared_count` records, and only broker 0 has the next 15. Restored controllers
- * then elect broker 1. Returns the size of the 15. */
-static uint64_t write_two_histories(int shared_count, int restart_count)
-{
-    struct cluster_options o = upload_rig_options(2);
-    upload_rig_open(r, &o, 1);
-    upload_rig_set(r, ENABLE " min.insync.replicas=2");
-    put_keys(shared_count);
-    cluster_rig_run_ms(r, 3000);
-    cr_assert(sim_files_copy(controller()->node, CLUSTER_LOG_DIR, sim_files_archive(r->cluster.sim),
-                             "/older", SIM_COPY_CURRENT));
-    r->cluster.s3.outage = OUTAGE_RESETS;
-    for (int i = 0; i < 3; i++) start_only(0);
-    upload_rig_set(r, "min.insync.replicas=1");
-    put_keys(15);
-    cluster_rig_run_ms(r, 6000); /* The checkpoint gets the high watermark. */
-    uint64_t log_bytes = journal_bytes_between(first()->journal, shared_count, shared_count + 15);
-    back_up_controller();
-
-    sim_node_kill(r->cluster.brokers[0].node);
-    restore_controller("/older");
-    r->cluster.s3.outage = OUTAGE_NONE;
-    for (int i = 0; i < restart_count; i++) start_only(1);
-    return log_bytes;
-}
-
-static void recover_first_history(void)
-{
-    recover_quorum();
-    cluster_start(controller());
-    start_only(0);
-    elect_unclean();
-    cluster_start(&r->cluster.brokers[1]); /* It shows that the cluster owns the bucket. */
-    cluster_rig_run_ms(r, OWNER_WAIT_MS);
-}
-
 /* The retention of broker 1 passes those offsets. The recovered metadata know nothing of that, so
  * the start comes with a manifest. */
 static void expect_kept_despite_adopted_start(int restart_count)
 {
-    uint64_t log_bytes = write_two_histories(0, restart_count);
+    uint64_t log_bytes = write_two_histories(ENABLE, 0, restart_count);
     upload_rig_set(r, "min.insync.replicas=1 retention.bytes=6000");
     put_keys(45);
     cluster_rig_run_ms(r, OWNER_WAIT_MS);
@@ -768,7 +639,7 @@ Test(older_metadata, nor_those_of_an_earlier_epoch)
 /* Broker 1 deletes all its records, and erases the manifest that the recovered metadata have. */
 static void expect_kept_despite_empty_manifest(int count, int restart_count)
 {
-    write_two_histories(12, restart_count);
+    write_two_histories(ENABLE, 12, restart_count);
     upload_rig_set(r, "min.insync.replicas=1");
     put_keys(count);
     upload_rig_delete_records(r, 12 + count);
@@ -792,7 +663,7 @@ Test(older_metadata, nor_one_within_the_log)
 /* Only broker 0 has the records from 12 to 26. An upload of broker 1 has others from 12 to 19. */
 Test(older_metadata, an_unlisted_object_of_the_other_history_is_saved_below_the_fork_too)
 {
-    write_two_histories(12, 1);
+    write_two_histories(ENABLE, 12, 1);
     upload_rig_set(r, "min.insync.replicas=1 file.delete.delay.ms=10000000");
     put_keys(10);
     cluster_rig_run_ms(r, OWNER_WAIT_MS);

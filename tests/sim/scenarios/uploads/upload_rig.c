@@ -223,6 +223,17 @@ uint32_t upload_rig_count_keys(struct cluster_rig *r, const char *prefix)
     return count;
 }
 
+void upload_rig_newest_backup(struct cluster_rig *r, char name[UPLOAD_BACKUP_NAME_SIZE])
+{
+    const struct sim_bucket *b = &r->cluster.s3.bucket;
+    name[0] = '\0';
+    for (uint32_t i = 0; i < b->count; i++) {
+        const char *key = b->objects[i]->key, *last_part = strrchr(key, '/') + 1;
+        if (strstr(key, "/backups/") != NULL && strcmp(last_part, name) > 0)
+            (void)snprintf(name, UPLOAD_BACKUP_NAME_SIZE, "%s", last_part);
+    }
+}
+
 void upload_rig_lose_pages(struct cluster_rig *r)
 {
     const struct sim_s3 *s3 = &r->cluster.s3;

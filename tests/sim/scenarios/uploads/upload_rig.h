@@ -12,6 +12,7 @@
 #define UPLOAD_CHECK_MS 1000 /* Of retention. */
 #define UPLOAD_DELETE_DELAY_MS 1000
 #define UPLOAD_SWEEP_MS 60000
+#define UPLOAD_BACKUP_NAME_SIZE 64
 
 /* The records of a manifest. Each value begins with its offset. */
 struct bucket_log {
@@ -50,6 +51,8 @@ struct bucket_log upload_rig_read(struct cluster_rig *r, const char *dir, struct
 struct bucket_log upload_rig_committed(struct cluster_rig *r, int32_t partition);
 
 uint32_t upload_rig_count_keys(struct cluster_rig *r, const char *prefix);
+
+void upload_rig_newest_backup(struct cluster_rig *r, char name[UPLOAD_BACKUP_NAME_SIZE]);
 
 void upload_rig_lose_pages(struct cluster_rig *r); /* Of partition 0. */
 
