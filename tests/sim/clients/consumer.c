@@ -396,8 +396,7 @@ static void request_epoch_end(struct consumer_client *s, struct read *r, uint32_
     struct offset_for_leader_epoch_request q;
     kafka_defaults(&schema_offset_for_leader_epoch_request, &q);
     q.topics = (struct offset_for_leader_epoch_request_topic_array){&topic, 1};
-    /* The default is a debugger's, to which a mirror reports the exact end. */
-    if (s->c.cluster->options.mirror.is_on) q.replica_id = -1;
+    q.replica_id = -1; /* The default is a debugger's, which gets the exact end or an error. */
     r->asked_epoch = epoch;
     r->is_offset_pending =
         client_send(&s->c, broker, KAFKA_API_OFFSET_FOR_LEADER_EPOCH, &q, r, true);
