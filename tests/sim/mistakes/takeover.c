@@ -83,6 +83,13 @@ static bool run_takeover(struct mistake *m, bool keeps_bucket)
                                                strstr(r.err, "records cannot be read") != NULL));
 }
 
+static bool shares_bucket_with_copy(const struct run *r)
+{
+    const struct cluster *c = r->beside != NULL ? &r->beside->cluster : NULL;
+    return c != NULL && strcmp(c->options.prefix, MISTAKE_COPY_PREFIX) == 0 &&
+           !c->is_stopped_for_good && c->s3.sim == NULL;
+}
+
 const char *remedy_takeover(struct mistake *m, bool keeps_bucket)
 {
     struct cluster *c = &m->run->cluster;
@@ -90,6 +97,10 @@ const char *remedy_takeover(struct mistake *m, bool keeps_bucket)
     uint64_t now_us = sim_now_us(c->sim);
     /* A copy would take the bucket of its original. */
     if (mistake_is_in_copy(m) && c->s3.sim == NULL) return NULL;
+
+    /* "Stop the other cluster first." It would go on erasing the objects that this one adopts. */
+    bool adopts = t->has_begun ? t->keeps_bucket : keeps_bucket && bucket_is_unowned(c);
+    if (adopts && shares_bucket_with_copy(m->run)) return "the copy is not stopped";
 
     if (!t->has_begun) {
         if (!bucket_is_unowned(c)) {
