@@ -11,8 +11,10 @@
 
 static struct plain_test *tests;
 static bool has_failed; /* In the test's own process. */
-static char *captured;
-static size_t captured_size;
+static struct capture {
+    char *text;
+    size_t size;
+} captured_stdout, captured_stderr;
 
 void plain_add(struct plain_test *test)
 {
@@ -34,15 +36,36 @@ void plain_fail(bool is_fatal, const char *file, int line, const char *what, con
     if (is_fatal) _exit(EXIT_FAILURE);
 }
 
+static FILE *capture_open(struct capture *c)
+{
+    FILE *stream = open_memstream(&c->text, &c->size);
+    cr_assert_not_null(stream, "it cannot be captured");
+    return stream;
+}
+
+static bool capture_is(const struct capture *c, FILE *stream, const char *text)
+{
+    return fflush(stream) == 0 && c->text != NULL && strcmp(c->text, text) == 0;
+}
+
+void cr_redirect_stdout(void)
+{
+    stdout = capture_open(&captured_stdout);
+}
+
 void cr_redirect_stderr(void)
 {
-    stderr = open_memstream(&captured, &captured_size);
-    cr_assert_not_null(stderr, "it cannot be captured");
+    stderr = capture_open(&captured_stderr);
+}
+
+bool plain_stdout_is(const char *text)
+{
+    return capture_is(&captured_stdout, stdout, text);
 }
 
 bool plain_stderr_is(const char *text)
 {
-    return fflush(stderr) == 0 && captured != NULL && strcmp(captured, text) == 0;
+    return capture_is(&captured_stderr, stderr, text);
 }
 
 static const struct plain_test *suite_of(const struct plain_test *test)
