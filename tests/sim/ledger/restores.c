@@ -155,6 +155,8 @@ void ledger_restored(struct ledger_log *log, const struct meta_image *image, uin
         bool is_called_complete = committed_ms < complete_until_ms;
         if (e->base_offset < end || is_called_complete)
             expect(e, source->entries[i], is_called_complete, began_us);
+        /* After a trim beyond the bucket's end, the restored log can end inside a batch. */
+        if (!is_called_complete) e->excused |= (uint16_t)~mask_below(e, end);
     }
     if (end > log->tier_end_max) log->tier_end_max = end;
     if (!log->is_restored) return;
