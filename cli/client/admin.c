@@ -99,6 +99,13 @@ const char *admin_address(const struct admin *a, int32_t broker)
     return broker == ADMIN_ANY ? wire_server(&link->wire) : link->address;
 }
 
+bool admin_has_unanswered(const struct admin *a)
+{
+    const struct admin_link *link = a->links;
+    while (link != NULL && link->failure == 0) link = link->next;
+    return link != NULL;
+}
+
 void admin_add_server(struct admin *a, const char *address)
 {
     struct strings *servers = &wire_of(a, link_of(a, ADMIN_ANY))->servers;

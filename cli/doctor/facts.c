@@ -240,7 +240,9 @@ static void add_surveys(struct facts *f, uint32_t timeout_ms)
     tasks_run(tasks, count);
     for (size_t i = 0; i < count; i++) {
         (void)task_receive(&tasks[i], &f->pool, surveys[i].schema, surveys[i].result);
-        if (tasks[i].status != EXIT_OK) *surveys[i].error = failure_of(&f->pool, &tasks[i]);
+        f->is_incomplete |= tasks[i].status != EXIT_OK;
+        if (tasks[i].status != EXIT_OK && tasks[i].status != SURVEY_UNANSWERED)
+            *surveys[i].error = failure_of(&f->pool, &tasks[i]);
         task_close(&tasks[i]);
     }
     facts_set_metadata(f);

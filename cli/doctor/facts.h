@@ -47,6 +47,7 @@ struct facts {
     struct replicas_health replicas;
     struct acl_survey acls;
     struct registry_survey registry;
+    bool is_incomplete; /* A survey has failed or timed out, or a broker has not answered it. */
 
     struct pool pool;
 };

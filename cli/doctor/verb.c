@@ -27,6 +27,9 @@ static int run(const struct where *where, int64_t timeout_ms, bool json)
         report_print(&report);
     }
     int status = report_count(&report) == 0 ? EXIT_OK : EXIT_FAILED;
+    if (status == EXIT_OK && facts.is_incomplete)
+        status = fail("the checks are incomplete, because a broker has not answered in time; run "
+                      "the command again, perhaps with a longer --timeout");
     report_close(&report);
     facts_close(&facts);
     cluster_close(&local);
