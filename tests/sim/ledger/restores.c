@@ -153,8 +153,9 @@ void ledger_restored(struct ledger_log *log, const struct meta_image *image, uin
         struct ledger_entry *e = log->entries[i];
         int64_t committed_ms = SIM_WALL_START_MS + (int64_t)(e->committed_us / 1000);
         bool is_called_complete = committed_ms < complete_until_ms;
-        if (e->base_offset < end || is_called_complete)
-            expect(e, source->entries[i], is_called_complete, began_us);
+        if (e->base_offset >= end && !is_called_complete) continue;
+
+        expect(e, source->entries[i], is_called_complete, began_us);
         /* After a trim beyond the bucket's end, the restored log can end inside a batch. */
         if (!is_called_complete) e->excused |= (uint16_t)~mask_below(e, end);
     }

@@ -121,8 +121,10 @@ static void check_start(struct tier_history *t, uint32_t part, const struct part
     /* Without tiering, a mirror's empty log begins again with the source's batch that spans its
      * start (DESIGN 17.11). */
     bool is_empty_copy = p->mirror.state == MIRROR_COPYING && start == journal_assigned(p->journal);
-    if (is_empty_copy && !partition_is_tiered(p) && start < seen->start) seen->start = start;
-    if (start < seen->start && p->replica.leader_epoch >= seen->start_epoch) {
+    bool is_lower = start < seen->start && p->replica.leader_epoch >= seen->start_epoch;
+    if (is_lower && is_empty_copy && !partition_is_tiered(p)) {
+        seen->start = start;
+    } else if (is_lower) {
         sim_violation(t->history->sim,
                       "[start] %s starts %s at %" PRId64 " in epoch %d, but it started at %" PRId64
                       " in epoch %d",
