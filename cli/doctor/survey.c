@@ -166,8 +166,10 @@ int survey_tiers(const void *target)
     if (h.has_store && h.error.size == 0) result.health.partitions = h.partitions;
 
     (void)task_send(&schema_tier_survey, &result);
-    const char *fault =
-        tiers_read_entries(&s.admin, &s.pool, &result.health, false, &result.entries);
+    struct admin own; /* A large bucket may take longer than the timeout. */
+    admin_init_from(&own, &s.admin, s.admin.timeout_ms);
+    const char *fault = tiers_read_entries(&own, &s.pool, &result.health, false, &result.entries);
+    admin_close(&own);
     if (fault != NULL) result.entries_error = slice_of_text(fault);
     return end(&s, &schema_tier_survey, &result);
 }
