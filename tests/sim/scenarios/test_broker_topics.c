@@ -126,7 +126,14 @@ static void purge_by_snapshot(uint8_t id, bool has_proof)
     rig_run_ms(&rig, 200);
 }
 
-static const struct group_entry *commit_and_delete_topic(void)
+/* An empty group is freed with its last offset. */
+static bool has_offsets(void)
+{
+    const struct group_entry *e = group_coordinator_of(rig.shards[0]->groups.base.table)->entries;
+    return e != NULL && e->offsets.topics != NULL;
+}
+
+static void commit_and_delete_topic(void)
 {
     struct offset_commit_request_partition p = {.committed_offset = 1};
     struct offset_commit_request_topic t = {.name = TEXT("a"), .partitions = {&p, 1}};
@@ -134,25 +141,23 @@ static const struct group_entry *commit_and_delete_topic(void)
         .group_id = TEXT("g"), .generation_id_or_member_epoch = -1, .topics = {&t, 1}};
     (void)rig_answer(&rig, rig_send(&rig, KAFKA_API_OFFSET_COMMIT, 8, &q), KAFKA_API_OFFSET_COMMIT,
                      8);
-    const struct group_entry *e = group_coordinator_of(rig.shards[0]->groups.base.table)->entries;
     rig_apply_by_snapshot(&rig, (struct meta_record[]){deletion_of(OLD_ID)}, 1);
     rig_run_ms(&rig, 200);
-    cr_assert_not_null(e->offsets.topics);
-    return e;
+    cr_assert(has_offsets());
 }
 
 Test(broker_topics, a_snapshot_without_proof_deletes_no_offsets)
 {
-    const struct group_entry *e = commit_and_delete_topic();
+    commit_and_delete_topic();
     purge_by_snapshot(OLD_ID, false);
-    cr_expect_not_null(e->offsets.topics);
+    cr_expect(has_offsets());
 }
 
 Test(broker_topics, offsets_go_with_a_topic_that_a_snapshot_lacks)
 {
-    const struct group_entry *e = commit_and_delete_topic();
+    commit_and_delete_topic();
     purge_by_snapshot(OLD_ID, true);
-    cr_expect_null(e->offsets.topics);
+    cr_expect_not(has_offsets());
 }
 
 Test(broker_topics, so_do_share_states)
