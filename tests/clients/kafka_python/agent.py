@@ -81,6 +81,7 @@ def member(group, topic, out, until):
     consumer = KafkaConsumer(topic, bootstrap_servers=BOOTSTRAP, group_id=group, enable_auto_commit=False, auto_offset_reset="earliest",
                              session_timeout_ms=3000, heartbeat_interval_ms=500)
     try:
+        consumer.partitions_for_topic(topic)  # Otherwise it joins twice, and a short poll can lose the second assignment.
         with open(out, "a") as handled:
             while not os.path.exists(until):
                 for batch in consumer.poll(timeout_ms=50).values():

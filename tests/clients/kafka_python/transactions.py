@@ -48,6 +48,7 @@ class Transactions:
     def copy(self, group, protocol, topic, to, count, commit):
         with self.consumer(group_id=group, isolation_level="read_committed") as consumer:
             consumer.subscribe([topic])
+            consumer.partitions_for_topic(topic)  # Otherwise it joins twice, and a short poll can lose the second assignment.
             values = take(consumer, count)
             self.begin()
             for value in values:
