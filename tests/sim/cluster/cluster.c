@@ -94,7 +94,7 @@ void cluster_remove(struct cluster_node *n, uint32_t dir, const char *name)
     if (sim_node_state(n->node) == SIM_DOWN)
         sim_files_remove(n->node, path);
     else
-        sim_files_move(n->node, path, removed);
+        sim_files_unlink(n->node, path, removed);
 }
 
 /* ---- Processes: each program's main.c, in the simulated world. ---- */

@@ -18,7 +18,8 @@
 /* clang-format off */
 #define EXCEPTIONS(X) \
     X(late_fault, "[destroyed]", \
-      "A fault has destroyed the other copy after the product had decided to delete this one.", \
+      "A fault has destroyed the other copy after the product had decided to delete this one, " \
+      "or before the broker of that copy has noticed it.", \
       "1.5 s later, or after a stalled disk or a request to the bucket. If a job has found the " \
       "object before the fault, the time counts from the end of that job.") \
     X(flipped_copy, "[destroyed]", \

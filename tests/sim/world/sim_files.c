@@ -175,6 +175,12 @@ void sim_files_move(struct sim_node *node, const char *from_path, const char *to
     CHECK(sim_disk_rename(&node->host->disk, from_path, to_path) == 0);
 }
 
+void sim_files_unlink(struct sim_node *node, const char *path, const char *to_path)
+{
+    take_away(node, path);
+    sim_files_move(node, path, to_path);
+}
+
 /* Puts the tree into one place of the archive, and takes that of another place, if there is one. */
 static void exchange(struct sim_node *node, const char *path, const char *leaves_to,
                      const char *comes_from, uint32_t copy_number)

@@ -38,6 +38,8 @@ struct sim_node *sim_files_archive(struct sim *sim);
 /* Neither of these syncs. They do nothing if the source does not exist. */
 void sim_files_remove(struct sim_node *node, const char *path);
 void sim_files_move(struct sim_node *node, const char *from_path, const char *to_path);
+/* A removal of files that a process has open. The watcher sees a fault, and `to_path` has them. */
+void sim_files_unlink(struct sim_node *node, const char *path, const char *to_path);
 
 bool sim_files_exist(struct sim_node *node, const char *path);
 /* Returns whether the file exists and has the text. */
