@@ -2,6 +2,7 @@
 
 #include "broker/partition/steps/tier.h"
 #include "common/base/check.h"
+#include "common/base/min_max.h"
 #include "tests/sim/balance_phase.h"
 #include "tests/sim/faults/absences.h"
 #include "tests/sim/ledger/reader.h"
@@ -17,7 +18,7 @@
 #define START_MAX_MS 60000u
 #define CONVERGE_MAX_MS 90000u
 #define DRAIN_MAX_MS 90000u
-#define STORE_READS_MAX 1000u        /* Of one reader, one after the other. */
+#define STORE_READS_MIN 1000u        /* A reader gets the time for these, one after the other. */
 #define SMALL_RESPONSES_BYTES 16000u /* For all responses of a broker. */
 #define MEMORY_WAIT_MS 500u          /* The longest wait of a client's fetch. */
 #define TURNS_MAX 3u                 /* Readers take turns in a small cache. */
@@ -301,13 +302,21 @@ static bool has_small_responses(const struct run *r)
     return r->cluster.options.broker.memory.limits[MEMORY_RESPONSES] <= SMALL_RESPONSES_BYTES;
 }
 
-/* A block in the bucket may have a single batch, so a reader may need a request for each. */
+static uint64_t count_offsets(const struct history *h)
+{
+    uint64_t count = 0;
+    for (uint32_t i = 0; i < h->part_count; i++) count += (uint64_t)h->parts[i].committed_end;
+    return count;
+}
+
+/* A block in the bucket may have a single record, so a reader may need a request for each. */
 uint64_t run_reading_max_ms(const struct run *r)
 {
     if (r->tier_client == NULL) return DRAIN_MAX_MS;
 
     const struct cluster_options *o = &r->cluster.options;
-    uint64_t count = STORE_READS_MAX, read_us = o->tier.faults.delay_max_ms * 1000ull;
+    uint64_t count = higher_u64(STORE_READS_MIN, count_offsets(&r->history));
+    uint64_t read_us = o->tier.faults.delay_max_ms * 1000ull;
     if (o->broker.memory.limits[MEMORY_REMOTE_CACHE] <= SMALL_CACHE_BYTES) {
         count *= TURNS_MAX;
         /* Nothing is read ahead, so each request also costs the mean round trip of a fetch. */
