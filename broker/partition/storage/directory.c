@@ -98,6 +98,21 @@ static void clear_unfinished(struct fs *fs, const struct prepare_job *prepare)
     (void)!fs->ops->rmdir(fs, prepare->dir);
 }
 
+static void count_finished(void *arg, const struct fs_entry *entry)
+{
+    if (strcmp(entry->name, "partition.metadata.tmp") != 0) count_entry(arg, entry);
+}
+
+/* A directory without a topic ID and a log gives way, also if it has a statement: that is about
+ * the missing log, and not about the copy. */
+static int take_back(struct fs *fs, const struct prepare_job *prepare, const char *copy)
+{
+    uint32_t count = 0;
+    int rc = fs->ops->list(fs, prepare->dir, count_finished, &count);
+    if (rc == 0 && count == 0) rc = fs_remove_tree(fs, prepare->dir);
+    return rc == 0 || rc == -ERR_ABSENT ? quarantine_take_back(fs, copy, prepare->dir) : rc;
+}
+
 /* A deleted topic is restored, or a replica is added again: renames its directory back. Returns
  * -ERR_ABSENT if there is none. */
 static int restore_directory(struct fs *fs, struct prepare_job *prepare)
@@ -108,7 +123,7 @@ static int restore_directory(struct fs *fs, struct prepare_job *prepare)
         struct uuid owner_id = {0};
         int rc = identify(fs, prepare, names[i], &owner_id);
         if (rc == -ERR_ABSENT || (rc == 0 && !uuid_equal(owner_id, prepare->topic_id))) continue;
-        if (rc == 0) rc = quarantine_take_back(fs, names[i], prepare->dir);
+        if (rc == 0) rc = take_back(fs, prepare, names[i]);
         prepare->is_restored = rc == 0;
         return rc;
     }
@@ -242,12 +257,8 @@ int directory_ensure(struct fs *fs, const char *dir, struct uuid topic_id)
 static void run(struct fs *fs, struct job *job)
 {
     struct prepare_job *prepare = (struct prepare_job *)(void *)job;
-    if (prepare->is_taken_back) {
-        clear_unfinished(fs, prepare);
-        job->rc = quarantine_take_back(fs, prepare->aside, prepare->dir);
-    } else {
-        job->rc = prepare_directory(fs, prepare);
-    }
+    job->rc = prepare->is_taken_back ? take_back(fs, prepare, prepare->aside)
+                                     : prepare_directory(fs, prepare);
     if (job->rc == 0 && !prepare->created)
         job->rc = recorded_history_read(fs, prepare->dir, &prepare->histories);
 }

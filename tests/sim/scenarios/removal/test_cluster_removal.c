@@ -7,6 +7,7 @@
 #include "broker/quarantine/quarantine.h"
 #include "controller/decide/elect_leaders_api.h"
 #include "controller/quorum/quorum.h"
+#include "journal/format/statement.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/meta/meta_history.h"
@@ -679,6 +680,26 @@ Test(cluster_removal, a_copy_is_taken_back_also_if_its_broker_loses_power_meanwh
         cr_expect_eq(copy_count(&r, 2) + copy_count(&r, 3), 2, "the new record is set aside");
         cluster_rig_close(&r);
     }
+}
+
+/* A full disk leaves such a directory, if the replica is created before its copy is found. */
+Test(cluster_removal, a_copy_replaces_an_unfinished_directory)
+{
+    struct cluster_rig r;
+    open_emptied(&r);
+    struct fs *fs = sim_node_fs(broker(&r, 1)->node);
+    const char *dir = CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0";
+    cr_assert_eq(fs->ops->mkdir(fs, dir), 0);
+    cr_assert_eq(statement_store(fs, dir, &(struct log_statement){.lacks_end = true}), 0);
+    cr_assert_eq(fs_replace_file(fs, files_named(dir, STATEMENT_NAME ".tmp").text, "", 0), 0);
+    sim_disk_limit(broker(&r, 1)->node, 1);
+    cr_assert_eq(choose_copy(&r, 1, 0, RECORDS), KAFKA_NONE);
+    cluster_rig_run_ms(&r, 2000);
+
+    sim_disk_limit(broker(&r, 1)->node, 1u << 30);
+    settle(&r);
+    cr_expect_eq(log_end(&r), RECORDS);
+    cluster_rig_close(&r);
 }
 
 Test(cluster_removal, a_copy_that_is_missing_replaces_nothing)
