@@ -100,17 +100,22 @@ static void clear_unfinished(struct fs *fs, const struct prepare_job *prepare)
 
 static void count_finished(void *arg, const struct fs_entry *entry)
 {
-    if (strcmp(entry->name, "partition.metadata.tmp") != 0) count_entry(arg, entry);
+    bool is_history = strncmp(entry->name, HISTORY_FILE, sizeof HISTORY_FILE - 1) == 0;
+    if (!is_history && strcmp(entry->name, "partition.metadata.tmp") != 0) count_entry(arg, entry);
 }
 
-/* A directory without a topic ID and a log gives way, also if it has a statement: that is about
- * the missing log, and not about the copy. */
-static int take_back(struct fs *fs, const struct prepare_job *prepare, const char *copy)
+int directory_give_way(struct fs *fs, const char *dir)
 {
     uint32_t count = 0;
-    int rc = fs->ops->list(fs, prepare->dir, count_finished, &count);
-    if (rc == 0 && count == 0) rc = fs_remove_tree(fs, prepare->dir);
-    return rc == 0 || rc == -ERR_ABSENT ? quarantine_take_back(fs, copy, prepare->dir) : rc;
+    int rc = fs->ops->list(fs, dir, count_finished, &count);
+    if (rc == 0 && count == 0) rc = fs_remove_tree(fs, dir);
+    return rc == -ERR_ABSENT ? 0 : rc;
+}
+
+static int take_back(struct fs *fs, const struct prepare_job *prepare, const char *copy)
+{
+    int rc = directory_give_way(fs, prepare->dir);
+    return rc != 0 ? rc : quarantine_take_back(fs, copy, prepare->dir);
 }
 
 /* A deleted topic is restored, or a replica is added again: renames its directory back. Returns

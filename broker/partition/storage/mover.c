@@ -138,6 +138,7 @@ static void run_swap(struct fs *fs, struct job *job)
     (void)snprintf(mark, sizeof mark, "%s/" DIR_MOVED_FILE, x->from);
     int rc = x->histories.count > 0 ? recorded_history_write(fs, x->from, &x->histories) : 0;
     if (rc == 0 && !statement_is_empty(&x->holes)) rc = statement_store(fs, x->from, &x->holes);
+    if (rc == 0) rc = directory_give_way(fs, x->to);
     if (rc == 0) rc = fs_replace_file(fs, mark, "", 0);
     if (rc == 0) rc = fs->ops->rename(fs, x->from, x->to);
     (void)snprintf(parent, sizeof parent, "%.*s", (int)(strrchr(x->to, '/') - x->to), x->to);

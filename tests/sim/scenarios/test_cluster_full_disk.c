@@ -6,8 +6,10 @@
 #include "journal/format/files.h"
 #include "journal/state/state.h"
 #include "proto/config/topic_configs.h"
+#include "proto/meta/history.h"
 #include "proto/msg/admin/create_topics.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
+#include "proto/msg/cluster/alter_log_dirs.h"
 #include "proto/msg/cluster/alter_partition_reassignments.h"
 #include "proto/msg/cluster/find_coordinator.h"
 #include "proto/msg/data/delete_records.h"
@@ -514,5 +516,34 @@ Test(cluster_full_disk, a_users_move_to_a_full_disk_gets_another_target)
     cluster_rig_run_ms(&r, 2000);
     cr_expect(id_set_has(&state_of(&r)->offline, 3));
     expect_settled_without(&r, 3);
+    cluster_rig_close(&r);
+}
+
+/* A replica that could not be created there has left it. */
+Test(cluster_full_disk, a_move_replaces_an_unfinished_directory)
+{
+    struct cluster_rig r;
+    struct cluster_options o = cluster_rig_options(1, 1);
+    o.log_dir_count = 2;
+    cluster_rig_open(&r, &o);
+    cluster_rig_create_topic(&r, 1);
+    cluster_rig_write(&r, 0);
+
+    uint32_t other = 1 - cluster_rig_partition(&r, 0)->dir;
+    const char *log_dir = cluster_dir(&r.cluster.brokers[0], other);
+    struct path left = files_named(log_dir, CLUSTER_RIG_TOPIC "-0");
+    struct fs *fs = sim_node_fs(r.cluster.brokers[0].node);
+    cr_assert_eq(fs->ops->mkdir(fs, left.text), 0);
+    cr_assert_eq(fs_replace_file(fs, files_named(left.text, HISTORY_FILE).text, "", 0), 0);
+
+    struct alter_log_dirs_request_topic topic = {slice_of_text(CLUSTER_RIG_TOPIC),
+                                                 {&(int32_t){0}, 1}};
+    struct alter_log_dirs_request_dir dir = {slice_of_text(log_dir), {&topic, 1}};
+    cluster_rig_send(&r, KAFKA_API_ALTER_REPLICA_LOG_DIRS,
+                     &(struct alter_log_dirs_request){{&dir, 1}});
+    cr_assert_eq(cluster_rig_await(&r), KAFKA_NONE);
+    cluster_rig_run_ms(&r, 5000);
+    cr_assert_not(cluster_rig_owner(&r, 0)->host.dirs[other].is_offline);
+    cr_expect_eq(cluster_rig_partition(&r, 0)->dir, other);
     cluster_rig_close(&r);
 }
