@@ -386,6 +386,7 @@ struct cluster {
     uint32_t corruption_count; /* Corruptions that may still exist. */
     struct cluster_corruption corruptions[CLUSTER_CORRUPTIONS_MAX];
     bool is_stopped_for_good; /* cluster_start() does nothing. */
+    bool has_met_quorum; /* `quorum recover` has refused, because some broker had a quorum. */
     bool has_corrupt; /* This run has injected corruption. */
     bool has_restored_controller; /* From a backup, while the brokers kept their disks. */
     uint64_t clients_away_until_us; /* As away_until_us of each client. */

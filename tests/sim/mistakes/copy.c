@@ -271,6 +271,8 @@ static const char *part_clusters(struct mistake *m)
     empty_misled(m);
     /* `quorum recover` would ask the brokers of the original, and refuse. */
     if (s->misled == NULL && quorum_is_refused(c)) s->stays = false;
+    /* The original's metadata may have the address of the copy's misled broker. */
+    if (m->run->cluster.has_met_quorum) s->stays = false;
     if (cannot_download(s)) s->stays = false;
     /* The bucket may have been lost with the original. */
     if (mistake_is_retired(m) && !s->is_parted) s->stays = false;

@@ -314,6 +314,7 @@ static bool run_recovery(struct cluster_node *host, const char *flags)
         command_run_on(host, "quorum recover controller.properties%s --yes", flags);
     if (r.status == 0 && strstr(r.out, "is the only voter as of") == NULL)
         sim_violation(host->cluster->sim, "[command] `quorum recover` has succeeded too early");
+    host->cluster->has_met_quorum |= strstr(r.err, "the quorum is available") != NULL;
     if (r.status != 0) return false;
 
     note_diverged(host->cluster, r.out);
