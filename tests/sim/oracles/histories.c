@@ -26,6 +26,11 @@ static void check_replica(const struct cluster *c, const struct partition *p)
     int64_t last = journal_assigned(p->journal) - 1;
     int32_t epoch = partition_last_epoch(p);
     if (last < journal_start(p->journal) || epoch >= h->first_epoch) return;
+    if (h->cause == HISTORY_TAKEOVER && last >= p->replica.high_watermark) {
+        last = p->replica.high_watermark - 1;
+        if (last < journal_start(p->journal)) return;
+        epoch = epochs_of(journal_epochs(p->journal), last);
+    }
 
     for (uint32_t i = 0; i < c->options.broker_count; i++) {
         const struct partition *leader =

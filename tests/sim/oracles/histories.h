@@ -3,7 +3,8 @@
  *
  * All leaders of a history have every record that it has inherited. So if the last record of a log
  * is from before the fork, the log is of that history only if the leader has that record, or has
- * yet to download it from the bucket. */
+ * yet to download it from the bucket. A takeover keeps the ISR, whose members may lack the
+ * uncommitted tail of the first leader. So there, the last committed record counts. */
 #ifndef TESTS_SIM_ORACLES_HISTORIES_H
 #define TESTS_SIM_ORACLES_HISTORIES_H
 
