@@ -223,10 +223,13 @@ bool alarms_lacks_batch(const struct partition *p, int64_t offset, int32_t batch
 }
 
 /* Returns the first offset of a committed record or marker that the replica lacks. It is at most
- * the log's end. */
+ * the log's end at the election. The leader may have appended markers since. */
 static int64_t first_missing(const struct ledger_log *log, const struct partition *p)
 {
     int64_t first = journal_assigned(p->journal);
+    const struct epochs *epochs = journal_epochs(p->journal);
+    if (epochs_last(epochs) == p->replica.leader_epoch)
+        first = epochs->items[epochs->count - 1].start_offset;
     for (uint32_t i = 0; i < log->count; i++) {
         const struct ledger_entry *e = log->entries[i];
         if (e->base_offset < first && alarms_lacks_batch(p, e->base_offset, e->batch_epoch))
