@@ -25,7 +25,7 @@ void clean_stops_check(struct stop_watch *w, const struct cluster_node *n, uint3
 
     if (!has_sound_disk(n) && w->last == RUN_END_CLEAN) w->last = RUN_END_OTHER;
     w->may_write = l->epoch >= 0 && !l->is_stopping;
-    w->is_sound = l->is_marked && l->start_rc == 0;
+    w->is_sound = l->is_marked && l->start_rc == 0 && has_sound_disk(n);
     for (uint32_t i = 0; i < l->options->log_dir_count; i++) w->is_sound &= !l->is_dir_offline[i];
     if (actor > 0 && w->last == RUN_END_CLEAN && !l->is_marked)
         check_logs(n, n->broker.shards[actor - 1]);
