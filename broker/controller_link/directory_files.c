@@ -182,6 +182,12 @@ void link_write_files(struct link *l, enum dir_file_kind kind)
     }
 }
 
+static void maybe_repeat_known(struct link *l)
+{
+    if (l->is_known_outdated) link_write_files(l, DIR_FILE_KNOWN);
+    l->is_known_outdated = false;
+}
+
 /* Returns the index up to which the assigned replicas have logs (partition/storage/loss.h). The
  * shards open replicas only from the broker's registration on. */
 static uint64_t opened_index(const struct link *l)
@@ -218,6 +224,7 @@ void link_maybe_write_last_run(struct link *l)
     if (wall_ms > 0)
         l->last_run_due_ms += run->jump.wall_ms > 0 ? JUMP_INTERVAL_MS : LAST_RUN_INTERVAL_MS;
     link_write_files(l, DIR_FILE_RUN);
+    maybe_repeat_known(l);
 }
 
 static bool is_writing(const struct link *l)
@@ -264,6 +271,7 @@ bool link_close_dirs(struct link *l)
         bool is_closed = l->run_stage == RUN_UNKNOWN && !uuid_is_zero(d->closed_by);
         if (is_complete && !is_closed && !l->is_dir_offline[i]) begin(l, i, DIR_FILE_CLOSE);
     }
+    maybe_repeat_known(l);
     l->run_stage = RUN_CLOSING;
     return !is_writing(l);
 }
@@ -295,6 +303,7 @@ void link_on_file_written(struct link *l, struct dir_file_job *n)
 {
     l->files[n->kind][n->number] = NULL;
     if (n->job.rc != 0) on_write_failed(l, n);
+    if (n->job.rc != 0 && n->kind == DIR_FILE_KNOWN) l->is_known_outdated = true;
     if (n->kind == DIR_FILE_START) on_started(l, n->job.rc);
     if (n->is_stale && !l->is_dir_offline[n->number]) begin(l, n->number, n->kind);
     free(n);

@@ -142,6 +142,7 @@ struct link {
     bool is_marked; /* The boot mark is written or being written. */
     enum run_stage run_stage;
     int start_rc; /* An error of DIR_FILE_START. */
+    bool is_known_outdated; /* A write of KNOWN_FILE has failed, as on a full disk. */
     struct last_run last_run;
     uint64_t last_run_due_ms;
     uint64_t last_run_due_index; /* The metadata that have created replicas end at most here. */

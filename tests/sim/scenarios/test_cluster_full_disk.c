@@ -15,6 +15,7 @@
 #include "proto/msg/data/delete_records.h"
 #include "proto/msg/groups/offset_commit.h"
 #include "tests/sim/scenarios/cluster_rig.h"
+#include "tests/sim/world/sim_files.h"
 #include "tests/sim/world/sim_internal.h"
 
 #define BROKERS 3
@@ -545,5 +546,34 @@ Test(cluster_full_disk, a_move_replaces_an_unfinished_directory)
     cluster_rig_run_ms(&r, 5000);
     cr_assert_not(cluster_rig_owner(&r, 0)->host.dirs[other].is_offline);
     cr_expect_eq(cluster_rig_partition(&r, 0)->dir, other);
+    cluster_rig_close(&r);
+}
+
+/* Otherwise the next start takes the repaired directory for one that has just failed. */
+Test(cluster_full_disk, the_list_of_directories_is_written_when_there_is_space_again)
+{
+    struct cluster_rig r;
+    struct cluster_options o = cluster_rig_options(1, 1);
+    o.log_dir_count = 2;
+    cluster_rig_open(&r, &o);
+    cluster_rig_create_topic(&r, 1);
+    struct cluster_node *n = &r.cluster.brokers[0];
+    uint32_t dir = cluster_rig_partition(&r, 0)->dir;
+    struct path list = files_named(cluster_dir(n, 1 - dir), ".jackdaw-directories");
+    sim_disk_break(n->node, cluster_dir(n, dir));
+    cluster_rig_produce(&r, 0);
+    cluster_rig_run_ms(&r, 3000);
+    sim_node_kill(n->node);
+    sim_disk_break(n->node, NULL);
+
+    sim_disk_limit(n->node, 1);
+    cluster_start(n);
+    cluster_rig_run_ms(&r, 10000);
+    cr_assert(sim_files_has_text(n->node, list.text, " failed "));
+    sim_disk_limit(n->node, 1u << 30);
+    sim_node_stop(n->node);
+    cluster_rig_run_ms(&r, 40000);
+    cr_assert_eq(sim_node_state(n->node), SIM_DOWN);
+    cr_expect_not(sim_files_has_text(n->node, list.text, " failed "));
     cluster_rig_close(&r);
 }
