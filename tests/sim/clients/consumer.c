@@ -524,6 +524,16 @@ static bool is_remote(const struct consumer_client *s, const struct read *r, uin
     return p != NULL && r->position.offset < journal_start(p->journal);
 }
 
+/* A log that was copied after a compaction may have no batch of the last epoch. Kafka then reports
+ * the epoch before it, too. Nothing is truncated if that one reaches the position (KIP-320). */
+static bool is_epoch_compacted(const struct consumer_client *s, const struct read *r,
+                               const struct fetch_response_partition *p)
+{
+    return s->c.history->parts[r->part].is_compacted && p->diverging_epoch.epoch >= 0 &&
+           p->diverging_epoch.epoch < r->last_epoch &&
+           p->diverging_epoch.end_offset >= r->position.offset;
+}
+
 static void take_partition(struct consumer_client *s, struct read *r, uint32_t broker,
                            const struct fetch_response_partition *p)
 {
@@ -531,6 +541,10 @@ static void take_partition(struct consumer_client *s, struct read *r, uint32_t b
     bool is_reset =
         p->diverging_epoch.end_offset >= 0 || p->error_code == KAFKA_OFFSET_OUT_OF_RANGE;
     if (is_reset && maybe_truncate(s, r)) return;
+    if (is_epoch_compacted(s, r, p)) {
+        r->last_epoch = p->diverging_epoch.epoch;
+        return;
+    }
     if (is_reset && (r->follower_id == 0 || c->history->parts[r->part].copy.is_mirrored))
         report_reset(s, r, p->error_code == KAFKA_NONE ? "a diverging epoch" : "out of range");
     if (p->diverging_epoch.end_offset >= 0) {
