@@ -104,18 +104,18 @@ static void count_finished(void *arg, const struct fs_entry *entry)
     if (!is_history && strcmp(entry->name, "partition.metadata.tmp") != 0) count_entry(arg, entry);
 }
 
-int directory_give_way(struct fs *fs, const char *dir)
+bool directory_gives_way(struct fs *fs, const char *dir)
 {
     uint32_t count = 0;
     int rc = fs->ops->list(fs, dir, count_finished, &count);
-    if (rc == 0 && count == 0) rc = fs_remove_tree(fs, dir);
-    return rc == -ERR_ABSENT ? 0 : rc;
+    return rc == 0 && count == 0 && fs_remove_tree(fs, dir) == 0;
 }
 
 static int take_back(struct fs *fs, const struct prepare_job *prepare, const char *copy)
 {
-    int rc = directory_give_way(fs, prepare->dir);
-    return rc != 0 ? rc : quarantine_take_back(fs, copy, prepare->dir);
+    int rc = quarantine_take_back(fs, copy, prepare->dir);
+    if (rc != -ERR_EXISTS || !directory_gives_way(fs, prepare->dir)) return rc;
+    return quarantine_take_back(fs, copy, prepare->dir);
 }
 
 /* A deleted topic is restored, or a replica is added again: renames its directory back. Returns
@@ -262,8 +262,12 @@ int directory_ensure(struct fs *fs, const char *dir, struct uuid topic_id)
 static void run(struct fs *fs, struct job *job)
 {
     struct prepare_job *prepare = (struct prepare_job *)(void *)job;
-    job->rc = prepare->is_taken_back ? take_back(fs, prepare, prepare->aside)
-                                     : prepare_directory(fs, prepare);
+    if (prepare->is_taken_back) {
+        clear_unfinished(fs, prepare);
+        job->rc = take_back(fs, prepare, prepare->aside);
+    } else {
+        job->rc = prepare_directory(fs, prepare);
+    }
     if (job->rc == 0 && !prepare->created)
         job->rc = recorded_history_read(fs, prepare->dir, &prepare->histories);
 }

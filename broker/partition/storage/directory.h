@@ -48,10 +48,10 @@ struct prepare_job *directory_prepare(struct partition *p);
  * belongs to another topic. */
 MUST_USE int directory_ensure(struct fs *fs, const char *dir, struct uuid topic_id);
 
-/* In a job that renames a log to `dir`: removes a directory there that has neither a topic ID nor
- * a log, as a full disk or a crash leaves it. Its statement and its history go with it, because
- * they do not describe that log. Any other directory stays. */
-MUST_USE int directory_give_way(struct fs *fs, const char *dir);
+/* In a job whose rename of a log has found `dir` taken: removes that directory if it has neither a
+ * topic ID nor a log, as a full disk or a crash leaves it. Its statement and its history go with
+ * it, because they do not describe the renamed log. Returns whether it is gone. */
+MUST_USE bool directory_gives_way(struct fs *fs, const char *dir);
 
 /* Returns a job that renames the directory of a stopped partition to the name of a deleted replica.
  * Its topic can still be restored. If p->deletion says so, the job sets it aside instead. */

@@ -138,9 +138,10 @@ static void run_swap(struct fs *fs, struct job *job)
     (void)snprintf(mark, sizeof mark, "%s/" DIR_MOVED_FILE, x->from);
     int rc = x->histories.count > 0 ? recorded_history_write(fs, x->from, &x->histories) : 0;
     if (rc == 0 && !statement_is_empty(&x->holes)) rc = statement_store(fs, x->from, &x->holes);
-    if (rc == 0) rc = directory_give_way(fs, x->to);
     if (rc == 0) rc = fs_replace_file(fs, mark, "", 0);
     if (rc == 0) rc = fs->ops->rename(fs, x->from, x->to);
+    if (rc == -ERR_EXISTS && directory_gives_way(fs, x->to))
+        rc = fs->ops->rename(fs, x->from, x->to);
     (void)snprintf(parent, sizeof parent, "%.*s", (int)(strrchr(x->to, '/') - x->to), x->to);
     job->rc = rc == 0 ? fs->ops->sync_dir(fs, parent) : rc;
     if (rc == 0 && job->rc == -ERR_FULL) job->rc = -ERR_IO;
