@@ -154,6 +154,7 @@ struct topic_info {
     bool was_restorable;  /* It has been deleted, and may have been restored. */
     uint8_t mirror_state; /* enum mirror_state, in the committed metadata; 0: never mirrored. */
     uint64_t denied_us;   /* mirror_history_old_source(); 0: never. */
+    uint64_t kept_us;     /* When keeps_retention ended. UINT64_MAX: it holds. 0: it never did. */
     uint32_t part_count;
     uint32_t parts[CLUSTER_PARTITIONS_MAX];
 };

@@ -434,9 +434,11 @@ static bool keeps_log_before_gap(const struct mirror_history *m, const struct me
     const struct cluster *c = m->source->cluster;
     if (!cluster_compacts(c, t->name) && c->options.txn_id_count == 0) return false;
 
+    uint64_t kept_us = history_topic(m->own->history, t->id)->kept_us, now_us = sim_now_us(c->sim);
+    bool has_kept = kept_us > 0 && (kept_us >= now_us || now_us - kept_us < STOP_MAX_US);
     for (uint32_t i = 0; i < t->partition_count && i < source->part_count; i++) {
         const struct meta_mirror_log *log = meta_mirror_log_of(t, (int32_t)i);
-        bool is_kept = t->mirror->keeps_retention || log->own_end > 0;
+        bool is_kept = has_kept || log->own_end > 0;
         bool has_passed = m->source->history->parts[source->parts[i]].delete_before > 0;
         bool has_gap = log->gap_count > 0 || (log->is_unproved && cluster_compacts(c, t->name));
         if (is_kept && has_passed && (has_gap || t->mirror->must_not_cut)) return true;
@@ -602,6 +604,11 @@ static void follow_topic(struct mirror_history *m, const struct meta_topic *t,
             rewinds_follow(m, own->parts[i], meta_mirror_rewind_offset(t, (int32_t)i));
         const struct meta_tier *tier = t->partitions[i].tier;
         if (tier != NULL) follow_start(m, own->parts[i], tier->start, "the controller");
+    }
+    if (t->mirror->keeps_retention) {
+        own->kept_us = UINT64_MAX;
+    } else if (own->kept_us == UINT64_MAX) {
+        own->kept_us = sim_now_us(h->sim);
     }
     if (state == MIRROR_STOPPED && own->mirror_state != state) on_stopped(m, t, source);
     own->mirror_state = (uint8_t)state;
