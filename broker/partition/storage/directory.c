@@ -262,12 +262,8 @@ int directory_ensure(struct fs *fs, const char *dir, struct uuid topic_id)
 static void run(struct fs *fs, struct job *job)
 {
     struct prepare_job *prepare = (struct prepare_job *)(void *)job;
-    if (prepare->is_taken_back) {
-        clear_unfinished(fs, prepare);
-        job->rc = take_back(fs, prepare, prepare->aside);
-    } else {
-        job->rc = prepare_directory(fs, prepare);
-    }
+    job->rc = prepare->is_taken_back ? take_back(fs, prepare, prepare->aside)
+                                     : prepare_directory(fs, prepare);
     if (job->rc == 0 && !prepare->created)
         job->rc = recorded_history_read(fs, prepare->dir, &prepare->histories);
 }
