@@ -190,7 +190,7 @@ static enum remote_result use(struct locator *l, struct item *item, int64_t end)
         (void)snprintf(advice, sizeof advice,
                        ". Put the object back, or save the intact ones and then "
                        "delete the records below offset %lld",
-                       (long long)end);
+                       (long long)partition_start_after_trim(p, end));
     log_burst(p->host->env, LOG_ERROR, "%s-%d: records cannot be read from the bucket: %s%s",
               p->topic, p->key.partition, item->call.cause, advice);
     return REMOTE_FAILED;

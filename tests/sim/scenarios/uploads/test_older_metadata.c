@@ -224,6 +224,27 @@ Test(older_metadata, the_offsets_that_no_manifest_lists_are_named)
     cr_expect(is_named);
 }
 
+/* A trim to the end of the objects would remove what a follower has below the leader's log, too. */
+Test(older_metadata, the_advised_trim_names_the_offset_at_which_the_log_will_start)
+{
+    struct cluster_options o = upload_rig_options(1);
+    upload_rig_open(r, &o, 1);
+    upload_rig_set(r, ENABLE " " LOCAL);
+    upload_rig_fill(r, 0, 25);
+    upload_rig_expect(r, 0, 0, 20);
+    back_up_controller();
+    upload_rig_fill(r, 0, 20);
+    upload_rig_expect(r, 0, 0, 40);
+    delete_manifests();
+
+    recover_from_backup();
+    upload_rig_fill(r, 0, 10);
+    cluster_rig_run_ms(r, OWNER_WAIT_MS);
+    cr_assert(upload_rig_tier(r, 0)->end == 20 && journal_start(first()->journal) == 40);
+    struct tier_status status = tier_status_of(first());
+    cr_expect_not_null(strstr(status.cause, "records below offset 40"), "%s", status.cause);
+}
+
 /* ---- A recovery loses the first uploads, but not their manifest. ---- */
 
 /* A higher log start offset would make consumers skip the records that the adoption brings back. */
