@@ -8,6 +8,7 @@
 #include "broker/tier/bucket.h"
 #include "broker/tier/download.h"
 #include "broker/tier/recovery/verify.h"
+#include "broker/tier/status.h"
 #include "journal/remote/kept.h"
 #include "proto/config/key_names.h"
 #include "proto/config/topic_configs.h"
@@ -462,7 +463,10 @@ static bool misses_set_aside(const struct sim_bucket *b, const struct partition 
 static bool is_unreadable(const struct mistake *m, const struct partition *p)
 {
     if (p == NULL || p->tier.upload == NULL) return false;
-    if (!partition_is_tiered(p)) return tier_download_loss(p) != NULL; /* `takeover` names it. */
+    if (!partition_is_tiered(p) && tier_download_loss(p) != NULL) return true;
+    /* A leader replaces the lost manifest of a copy, unless its log lacks records of that copy. */
+    if (!partition_is_tiered(p) && strstr(tier_status_of(p).cause, "The log lacks records") == NULL)
+        return false;
 
     const struct meta_tier *t = p->tier.committed;
     if (t->origin[0] != '\0' || is_comparing(p)) return false;
