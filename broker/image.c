@@ -163,14 +163,14 @@ static struct partition *maybe_open_copy(struct shard *s, const struct meta_topi
     struct partition_checkpoint checkpoint = PARTITION_CHECKPOINT_NONE;
     /* So recovery does not truncate the only copy at a corrupt batch. */
     checkpoint.recovery_point = copy->label.end_offset;
-    /* The metadata may no longer show that the trim has reached this history. */
-    if (copy->label.trimmed_below < copy->label.end_offset)
-        checkpoint.log_start = copy->label.trimmed_below;
     (void)count_add(&s->host.log_dirs->dirs[copy->dir].replicas, 1);
     struct partition *p =
         partition_open(&s->host, topic->id, topic->name, number, copy->dir, checkpoint, true);
     p->copy_name = strdup(copy->name);
     CHECK(p->copy_name != NULL);
+    /* The metadata may no longer show that the trim has reached this history. */
+    if (copy->label.trimmed_below < copy->label.end_offset)
+        p->copy_start = copy->label.trimmed_below;
     add_partition(s, p, waits);
     if (!waits) partition_prepare(p);
     return p;

@@ -323,6 +323,7 @@ static void on_prepared(struct partition *p)
     if (prepare->created && p->checkpoint.stored.recovery_point > 0)
         p->host->dirs[p->dir].checkpoint_is_due = true;
     if (prepare->created) checkpoint_state_set(&p->checkpoint, PARTITION_CHECKPOINT_NONE);
+    if (prepare->is_taken_back) p->checkpoint.stored.log_start = p->copy_start;
     partition_config_update(p);
     bool is_complete = is_log_complete(p, prepare);
     bool truncates_corrupt = p->opening == OPENING_REPAIR || CANARY(truncate_corruption);

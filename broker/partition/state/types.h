@@ -137,7 +137,8 @@ struct partition {
     struct partition_deletion deletion;
 
     /* The copy that becomes its directory (quarantine/chosen.h), until it is prepared. */
-    char *copy_name; /* NULL: none. Owned. */
+    char *copy_name;    /* NULL: none. Owned. */
+    int64_t copy_start; /* The offset to which it was trimmed. */
 
     /* Each is owned by the module of that name. */
     struct partition_steps steps;
