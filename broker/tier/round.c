@@ -610,7 +610,7 @@ static bool recover_from_loss(struct tier_round *r)
         char cause[STORE_CAUSE_SIZE];
         (void)snprintf(cause, sizeof cause,
                        "%.380s. Restore that object, or delete the records below offset %lld",
-                       v->why, (long long)partition_start_after_trim(p, t->end));
+                       v->why, (long long)journal_start(p->journal));
         fail(r, -ERR_CORRUPT, cause);
         return false;
     }

@@ -162,6 +162,15 @@ static enum remote_result on_gap(struct locator *l, int64_t offset)
     return fail(l->partition, offset, "the bucket has no object with it");
 }
 
+/* A partition without objects starts at its leader's local start, which can be above the tier end
+ * after a loss of metadata. A follower does not know that offset. */
+static int64_t start_after_trim(const struct partition *p, int64_t offset)
+{
+    int64_t local = journal_start(p->journal);
+    bool keeps_objects = p->tier.committed != NULL && offset < p->tier.committed->end;
+    return keeps_objects || !partition_leads(p) || offset > local ? offset : local;
+}
+
 /* `item` is NULL if it was not requested. The records below `end` need it. */
 static enum remote_result use(struct locator *l, struct item *item, int64_t end)
 {
@@ -190,7 +199,7 @@ static enum remote_result use(struct locator *l, struct item *item, int64_t end)
         (void)snprintf(advice, sizeof advice,
                        ". Put the object back, or save the intact ones and then "
                        "delete the records below offset %lld",
-                       (long long)partition_start_after_trim(p, end));
+                       (long long)start_after_trim(p, end));
     log_burst(p->host->env, LOG_ERROR, "%s-%d: records cannot be read from the bucket: %s%s",
               p->topic, p->key.partition, item->call.cause, advice);
     return REMOTE_FAILED;

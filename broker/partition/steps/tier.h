@@ -28,15 +28,6 @@ static inline int64_t partition_log_start(const struct partition *p)
     return may_have_objects || t->start > local ? t->start : local;
 }
 
-/* Returns the log start offset that a trim to `offset` leads to. A partition without objects starts
- * at its leader's local start, which can be above the tier end after a loss of metadata. */
-static inline int64_t partition_start_after_trim(const struct partition *p, int64_t offset)
-{
-    int64_t local = journal_start(p->journal);
-    bool keeps_objects = p->tier.committed != NULL && offset < p->tier.committed->end;
-    return keeps_objects || offset > local ? offset : local;
-}
-
 /* Returns whether the record at `offset` exists, but not in the local log. */
 static inline bool partition_is_remote(const struct partition *p, int64_t offset)
 {
