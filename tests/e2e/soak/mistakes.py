@@ -179,7 +179,7 @@ def missing_object(s: Scene) -> None:
         first, large = f"{topic.topic}.0/0".encode(), s.bulk_id()
         key, body = next((key, body) for key in s.s3.objects() if "/data/" in key and large not in key and first in (body := s.s3.request("GET", key)[1]))
         s.s3.request("DELETE", key)
-        offset = int(s.main.finding(rf"(?s){topic.topic}-0.*?delete all records below offset (\d+)")[1])
+        offset = int(s.main.finding(rf"{topic.topic}-0.*delete all records below offset (\d+)")[1])
         if puts_back:
             s.s3.request("PUT", key, body)
         else:

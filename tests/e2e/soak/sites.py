@@ -98,8 +98,12 @@ class Site(Cluster):
         return self.run(*words, check=check)
 
     def finding(self, pattern: str) -> re.Match[str]:
-        """Waits until `doctor` says that."""
-        found: re.Match[str] = wait(f"doctor says {pattern}", lambda: re.search(pattern, self.run("doctor", check=False).stdout), lambda: self.last)
+        """Waits until a finding of `doctor` says that. It reads the JSON, because the text has only the first ten findings of a check."""
+        def search() -> re.Match[str] | None:
+            texts = ("[{check}] {object}: {cause}. {solution}".format_map(finding) for finding in self.shown("doctor")["findings"])
+            return next(filter(None, (re.search(pattern, text) for text in texts)), None)
+
+        found: re.Match[str] = wait(f"doctor says {pattern}", search, lambda: self.last)
         return found
 
     def upload_faults(self) -> list[str]:
