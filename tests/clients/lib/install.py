@@ -14,6 +14,7 @@ import threading
 
 HERE = pathlib.Path(__file__).resolve().parent.parent
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache", "jackdaw-clients")
+PYTHON = (HERE.parent.parent / ".python-version").read_text().strip()  # kafka-python's lz4 has no wheel for a newer one.
 SHORT_RUN = ("-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")  # Options of a JVM.
 
 
@@ -58,11 +59,14 @@ def run(*command, cwd=None, problem=Missing):
 failures = {}  # What could not be made is not tried twice in a run.
 
 
-def once(target, manifests, make):
-    """Returns the directory that was made from these very files, and makes it if there is none. `target` becomes a link to it."""
+def once(target, manifests, make, toolchain=""):
+    """Returns the directory that was made from these very files by this toolchain, and makes it if there is none.
+
+    `target` becomes a link to it.
+    """
     if target in failures:
         raise failures[target]
-    digest = hashlib.sha256(b"".join(f.read_bytes() for f in (pathlib.Path(__file__), *manifests))).hexdigest()
+    digest = hashlib.sha256(b"".join(f.read_bytes() for f in (pathlib.Path(__file__), *manifests)) + toolchain.encode()).hexdigest()
     home = CACHE / f"{target.name}-{digest[:16]}"
     CACHE.mkdir(parents=True, exist_ok=True)
     with open(f"{home}.lock", "w") as lock:
@@ -92,17 +96,16 @@ def python(client):
     """A client from PyPI, in an environment of its own."""
     def install(directory):
         manifest = HERE / client / "requirements.txt"
+        if shutil.which(f"python{PYTHON}") is None:
+            raise Missing(f"no python{PYTHON}, which .python-version names")
+        interpreter = run(f"python{PYTHON}", "-c", "import sys; print(sys.base_prefix, sys.version)", cwd=HERE)
 
         def make(target):
-            try:
-                run("python3", "-c", "import ensurepip, venv")
-            except Missing:
-                debian("python3-venv", "ca-certificates")
-            run("python3", "-m", "venv", str(target / "venv"))
+            run(f"python{PYTHON}", "-m", "venv", str(target / "venv"), cwd=HERE)
             run(str(target / "venv/bin/pip"), "install", "-q", "--only-binary", ":all:",
                 "-r", str(manifest))
 
-        home = once(directory / client, [manifest], make)
+        home = once(directory / client, [manifest], make, interpreter)
         return [str(home / "venv/bin/python"), str(HERE / client / "agent.py")]
     return install
 
