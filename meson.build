@@ -1,6 +1,7 @@
 project('jackdaw', 'c', 'cpp', version: '0.1.0',
-  default_options: ['c_std=gnu17', 'cpp_std=c++17', 'warning_level=3', 'optimization=3', 'debug=true',
-                    'b_ndebug=false'])
+  default_options: ['c_std=gnu2x', 'warning_level=3', 'optimization=3', 'debug=true', 'b_ndebug=false'])
+# C23 and C++23. Debian 12's meson 1.0, which builds its package, knows the first only as gnu2x, and lacks the second.
+add_project_arguments('-std=c++23', language: 'cpp')
 
 add_project_arguments(meson.get_compiler('c').get_supported_arguments([
   '-Wshadow', '-Wconversion', '-Wsign-conversion', '-Wstrict-prototypes', '-Wmissing-prototypes',
