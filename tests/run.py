@@ -5,12 +5,28 @@ What a test prints is shown in one piece when it ends, if it fails. The last lin
 
 import argparse
 import signal
+import subprocess
 import sys
 
 sys.path.insert(0, f"{sys.path[0]}/runner")
 import changes
+from jobs import TOP
 from schedule import Runner
 from sections import SECTIONS, jobs_of, short_run, with_prerequisites
+
+GCC_MIN = 16
+
+
+def outdated_tools() -> list[str]:
+    """What the whole run needs beyond Debian's packages. The clients check their own toolchains."""
+    python = (TOP / ".python-version").read_text().strip()
+    gcc = subprocess.run(["gcc", "-dumpversion"], capture_output=True, text=True, check=True).stdout.strip()
+    outdated = []
+    if sys.version_info < tuple(map(int, python.split("."))):
+        outdated.append(f"Python {python} or later, but python3 is {sys.version.split()[0]}")
+    if int(gcc.split(".")[0]) < GCC_MIN:
+        outdated.append(f"GCC {GCC_MIN} or later, but gcc is {gcc}")
+    return outdated
 
 
 def main() -> int:
@@ -34,6 +50,10 @@ def main() -> int:
     if options.list:
         print(*(job.name for job in jobs), sep="\n")
         return 0
+    if (sections or options.changed is not None) and (outdated := outdated_tools()):
+        print(*(f"test: this run needs {need}" for need in outdated), "test: the short run, without options, works with Debian's own tools",
+              sep="\n", file=sys.stderr)
+        return 2
 
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     runner = Runner(jobs)

@@ -1,5 +1,5 @@
 # With a fuzzer:
-#   CC=clang CXX=clang++ meson setup build-fuzz -Dfuzz=true -Db_sanitize=address,undefined -Db_lundef=false \
+#   CC=clang-22 CXX=clang++-22 meson setup build-fuzz -Dfuzz=true -Db_sanitize=address,undefined -Db_lundef=false \
 #     -Dc_args=-fsanitize=fuzzer-no-link
 #   ninja -C build-fuzz && build-fuzz/tests/fuzz/fuzz_kafka_codec
 # Without one, each target is run over bytes drawn from a seed, as a test.

@@ -9,6 +9,8 @@ import pathlib
 import re
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
+PYTHON_HOME = TOP / "build-python"
+PYTHON_PACKAGES = PYTHON_HOME / "packages"
 CORES = os.cpu_count() or 1
 COUNTS = re.compile(r"^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$", re.MULTILINE)
 CRITERION = re.compile(r"Tested: \D*(\d+)\D*\| Passing: \D*(\d+)\D*\| Failing: \D*(\d+)\D*\| Crashing: \D*(\d+)")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import pathlib
 import re
 import signal
 import subprocess
@@ -11,7 +10,7 @@ import sys
 import tempfile
 import time
 
-from jobs import CORES, TOP, Counts, Job, Script
+from jobs import CORES, PYTHON_HOME, TOP, Counts, Job, Script
 
 ENVIRONMENT = {
     # No test uses the profiles of the developer.
@@ -23,7 +22,6 @@ ENVIRONMENT = {
 }
 # Mounts are private, too. A build's new mount namespace would copy a test's disk, and keep it in use.
 OWN_NETWORK = ("unshare", "--net", "--mount", "sh", "-c", 'ip link set lo up && exec "$@"', "sh")
-PYTHON_HOME = TOP / "build-python"
 SIDE_BY_SIDE = 2 * CORES  # Tests of real processes at once, ...
 HEAVY_SIDE_BY_SIDE = CORES + CORES // 2  # ... and heavy ones among them.
 LIMIT_S = 2700  # For one test or build.
@@ -32,12 +30,12 @@ LINES_BEFORE = 8  # The summary repeats this many lines before a test's first fa
 
 
 def python_environment() -> dict[str, str]:
-    """Tests start Python hundreds of times. Debian's starts in a tenth of the time that a version manager needs, and the tests share
-    their compiled modules."""
+    """Tests start Python hundreds of times. A link to this interpreter starts in a tenth of the time that a version manager needs, and
+    the tests share their compiled modules."""
     link = PYTHON_HOME / "bin/python3"
     link.parent.mkdir(parents=True, exist_ok=True)
     link.unlink(missing_ok=True)
-    link.symlink_to("/usr/bin/python3" if pathlib.Path("/etc/debian_version").exists() else os.path.realpath(sys.executable))
+    link.symlink_to(os.path.realpath(sys.executable))
     return {"PATH": f"{link.parent}:{os.environ['PATH']}", "PYTHONPYCACHEPREFIX": str(PYTHON_HOME / "cache"), "PYTHONDONTWRITEBYTECODE": ""}
 
 

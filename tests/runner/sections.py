@@ -9,7 +9,7 @@ import shlex
 import subprocess
 from collections.abc import Iterator
 
-from jobs import CORES, TOP, Job, MesonTests, Script
+from jobs import CORES, PYTHON_PACKAGES, TOP, Job, MesonTests, Script
 
 SECTIONS = ("tidy", "gcc", "release", "clang", "tsan", "asan", "sim", "clients", "history", "e2e")  # What takes long begins early.
 # A machine of the continuous build must not pass without the image's compiler, an engine and the object stores.
@@ -116,9 +116,9 @@ def section_release() -> Iterator[Job]:
 
 def section_clang() -> Iterator[Job]:
     """Section tsan runs this build, too."""
-    options = sanitized("thread", "0", "-D__SANITIZE_THREAD__=1")  # gcc's name; clang 14 does not define it.
+    options = sanitized("thread", "0")
     yield build(CLANG, "build-threads", "-Dwerror=true", *options, "--", "programs",
-                *(f"tests/unit/test_{test}" for test in THREAD_TESTS), environment=(("CC", "ccache clang"), ("CXX", "ccache clang++")))
+                *(f"tests/unit/test_{test}" for test in THREAD_TESTS), environment=(("CC", "ccache clang-22"), ("CXX", "ccache clang++-22")))
 
 
 def section_asan() -> Iterator[Job]:
@@ -155,6 +155,9 @@ def section_e2e() -> Iterator[Job]:
     yield Job(fetched, ("scripts/fetch-prometheus",), needs_network=True, counts=False)
     kubernetes = "Kubernetes is fetched"
     yield Job(kubernetes, ("scripts/fetch-kubernetes",), needs_network=True, counts=False)
+    yaml = "PyYAML is installed"
+    yield Job(yaml, ("python3", "-m", "pip", "install", "--quiet", "--upgrade", "--target", str(PYTHON_PACKAGES), "PyYAML==6.0.5"),
+              needs_network=True, counts=False)
     servers = "the S3 servers are fetched"
     yield Job(servers, ("sh", "-c", "scripts/fetch-s3-servers" + " || true" * (not IS_STRICT)), needs_network=True, counts=False)
     azurite = "Azurite is fetched"
@@ -172,10 +175,11 @@ def section_e2e() -> Iterator[Job]:
         if script.parent.name == "fixtures" or not script.is_file() or not os.access(script, os.X_OK):
             continue
         after = (GCC, needs[script.name]) if script.name in needs else (GCC,)
-        after += (servers,) * (script.name in WITH_S3) + (azurite,) * (script.name in WITH_AZURITE)
+        after += (servers,) * (script.name in WITH_S3) + (azurite,) * (script.name in WITH_AZURITE) + (yaml,) * (script.name == "pods")
         # The tests of the image install packages, and then make a network of their own.
         yield Script(f"e2e/{script.parent.name}/{script.name}", (str(script), str(TOP / BUILD)), after,
                      needs_network=script.name in ("compose", "other_images"), is_alone=script.name in ALONE, is_heavy=script.name in HEAVY,
+                     environment=(("PYTHONPATH", str(PYTHON_PACKAGES)),) * (script.name == "pods"),
                      may_skip=not (IS_STRICT and script.name in (*WITH_S3, "azure", "request_budget")))
 
 
