@@ -26,10 +26,10 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          # It brings its own root of Debian 13, so this job covers the compilers of both releases.
+          # It brings its own root of Debian 13, so this job covers the image's compiler, too.
           - name: test
             script: scripts/test --all
-            image: debian:12
+            image: gcc:16
           - name: package
             script: tests/package/run
             image: debian:12
@@ -70,7 +70,7 @@ jobs:
         run: |
           find /unused -mindepth 2 -delete
           chmod 1777 /tmp /var/tmp
-          # The sanitizers of Debian 12 fail with more random bits in addresses.
+          # Sanitizers can fail with more random bits in addresses.
           echo 28 >/proc/sys/vm/mmap_rnd_bits
           # Without git, the checkout would have no history. The cache uses zstd.
           read -ra packages <<<"$PACKAGES"
@@ -95,7 +95,24 @@ jobs:
           generate-run-shell: false
           post-cleanup: none
 
-      # Debian 12's Go is too old for the current franz-go. The tests install the other toolchains from Debian.
+      # Debian's toolchains are too old for the whole run.
+      - uses: actions/setup-python@v6
+        if: matrix.name == 'test'
+        with:
+          python-version-file: .python-version
+      - uses: actions/setup-java@v5
+        if: matrix.name == 'test'
+        with:
+          distribution: temurin
+          java-version: 25
+      - uses: stCarolas/setup-maven@v5
+        if: matrix.name == 'test'
+        with:
+          maven-version: 3.10.3
+      - uses: actions/setup-node@v6
+        if: matrix.name == 'test'
+        with:
+          node-version: 26
       - uses: actions/setup-go@v6
         if: matrix.name == 'test'
         with:
