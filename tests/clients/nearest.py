@@ -72,8 +72,7 @@ class Nearest:
 
     def kill(self):
         self.cluster.kill(f"broker-{NEAR}")
-        # This version of franz-go waits for the follower's return (docs/clients/problems.md).
-        self.expect_source("while the follower is down", LEADER, [topic for topic in self.topics if topic != "franz"])
+        self.expect_source("while the follower is down", LEADER, self.topics)
         self.cluster.start(f"broker-{NEAR}")
         self.expect_source("after its restart", NEAR, self.topics)
 

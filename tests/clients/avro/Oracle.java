@@ -1,5 +1,3 @@
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.StreamWriteFeature;
 import com.fasterxml.jackson.core.io.NumberOutput;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.BufferedWriter;
@@ -68,7 +66,7 @@ public final class Oracle {
         String canonical = "", resolved = "";
         try {
             List<Schema> all = parse(imports, text, isNew);
-            Schema parsed = all.remove(all.size() - 1);
+            Schema parsed = all.removeLast();
             canonical = parsed.toString(all, false);
             resolved = parsed.toString();
             if (isNew) parse(imports, canonical, false);
@@ -232,13 +230,8 @@ public final class Oracle {
         return true;
     }
 
-    public static void main(String[] arguments) throws IOException, NoValue, ReflectiveOperationException {
+    public static void main(String[] arguments) throws IOException, NoValue {
         for (String limit : List.of("bytes", "string", "collectionItems")) System.setProperty("org.apache.avro.limits." + limit + ".maxLength", "5000");
-        // Before Java 19, Double.toString() prints too many digits for some numbers. Jackson has the later algorithm.
-        var factory = Schema.class.getDeclaredField("FACTORY");
-        factory.setAccessible(true);
-        ((JsonFactory) factory.get(null)).enable(StreamWriteFeature.USE_FAST_DOUBLE_WRITER.mappedFeature());
-
         random = new Random(Long.parseLong(arguments[0]));
         for (int left = Integer.parseInt(arguments[1]); left > 0 && !OUT.checkError(); ) {
             for (int i = 0; i < 100 && left > 0; i++) left -= printPair() ? 1 : 0;

@@ -104,7 +104,6 @@ func produce(q request) (any, error) {
 		if r.Headers, err = headersOf(a.H); err != nil {
 			return nil, err
 		}
-		i := i
 		client.Produce(context.Background(), r, func(r *kgo.Record, err error) {
 			if err != nil {
 				results[i] = map[string]any{"error": err.Error()}

@@ -63,8 +63,7 @@ func readValues(q request) ([]string, error) {
 // A session has its own producer. It sends its offsets only when it commits.
 func copyValues(q request) ([]string, error) {
 	session, err := kgo.NewGroupTransactSession(kgo.SeedBrokers(bootstrap...), kgo.TransactionalID(transactionalID),
-		kgo.ConsumerGroup(q.Group), kgo.ConsumeTopics(q.Topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
-		kgo.RequireStableFetchOffsets())
+		kgo.ConsumerGroup(q.Group), kgo.ConsumeTopics(q.Topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	if err != nil {
 		return nil, err
 	}

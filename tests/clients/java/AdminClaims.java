@@ -68,11 +68,11 @@ final class AdminClaims {
     }
 
     private static List<List<Integer>> replicas(TopicDescription topic) {
-        return topic.partitions().stream().map(p -> ids(p.replicas())).collect(Collectors.toList());
+        return topic.partitions().stream().map(p -> ids(p.replicas())).toList();
     }
 
     private static List<Integer> ids(Collection<Node> nodes) {
-        return nodes.stream().map(Node::id).collect(Collectors.toList());
+        return nodes.stream().map(Node::id).toList();
     }
 
     private Void create(NewTopic topic) throws Exception {
@@ -122,7 +122,7 @@ final class AdminClaims {
         claims.equal("replicas follow the assignment", List.of(List.of(3, 1), List.of(1, 2)),
             replicas(placed));
         claims.equal("the first leads", List.of(3, 1),
-            placed.partitions().stream().map(p -> p.leader().id()).collect(Collectors.toList()));
+            placed.partitions().stream().map(p -> p.leader().id()).toList());
         claims.refused("a broker twice", InvalidReplicaAssignmentException.class,
             () -> create(new NewTopic("adm-x", Map.of(0, List.of(1, 1, 2)))));
         claims.refused("an unknown broker", InvalidReplicaAssignmentException.class,
@@ -162,7 +162,7 @@ final class AdminClaims {
             new DescribeTopicsOptions().partitionSizeLimitPerResponse(2).includeAuthorizedOperations(true))
             .allTopicNames().get().get("adm-many");
         claims.equal("pages are combined", Arrays.asList(0, 1, 2, 3, 4, 5, 6),
-            by.partitions().stream().map(p -> p.partition()).collect(Collectors.toList()));
+            by.partitions().stream().map(p -> p.partition()).toList());
         claims.holds("every replica is in sync", by.partitions().stream()
             .allMatch(p -> Set.copyOf(ids(p.isr())).equals(Set.of(1, 2, 3))), by);
         claims.holds("no eligible leaders beside the ISR", by.partitions().stream()
@@ -271,11 +271,11 @@ final class AdminClaims {
                 .collect(Collectors.joining(" ")));
         List<String> undocumented = seen.entries().stream()
             .filter(e -> e.documentation() == null || e.documentation().length() < 10)
-            .map(ConfigEntry::name).collect(Collectors.toList());
+            .map(ConfigEntry::name).toList();
         claims.holds("each key is documented", undocumented.isEmpty(), undocumented);
         List<String> untyped = seen.entries().stream()
             .filter(e -> e.type() == null || e.type() == ConfigEntry.ConfigType.UNKNOWN)
-            .map(ConfigEntry::name).collect(Collectors.toList());
+            .map(ConfigEntry::name).toList();
         claims.holds("each key has a type", untyped.isEmpty(), untyped);
         claims.holds("synonyms list the overridden values", seen.get("segment.bytes").synonyms().size() >= 2,
             seen.get("segment.bytes").synonyms());
@@ -294,7 +294,7 @@ final class AdminClaims {
             seen.entries().size() + " keys");
         List<String> undocumented = seen.entries().stream()
             .filter(e -> e.documentation() == null || e.documentation().length() < 10)
-            .map(ConfigEntry::name).collect(Collectors.toList());
+            .map(ConfigEntry::name).toList();
         claims.holds("each key is documented", undocumented.isEmpty(), undocumented);
         claims.holds("each broker answers for itself", "3 STATIC_BROKER_CONFIG".equals(
             source(configs(broker("3")), "node.id")), "another");

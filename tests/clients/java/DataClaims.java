@@ -174,7 +174,7 @@ final class DataClaims {
             consumer.assign(List.of(part));
             consumer.seekToBeginning(List.of(part));
             claims.equal("reading begins at the first remaining record", List.of("v4", "v5", "v6", "v7", "v8", "v9"),
-                read(consumer, 6).stream().map(ConsumerRecord::value).collect(Collectors.toList()));
+                read(consumer, 6).stream().map(ConsumerRecord::value).toList());
             consumer.seek(part, 1);
             claims.refused("a fetch below", OffsetOutOfRangeException.class,
                 () -> consumer.poll(Duration.ofSeconds(5)).count());

@@ -118,13 +118,13 @@ final class GroupClaims {
                 rows.add(Arrays.stream(names).map(n -> words.get(known.indexOf(n))).collect(Collectors.joining(" ")));
             }
         }
-        return rows.stream().sorted().collect(Collectors.toList());
+        return rows.stream().sorted().toList();
     }
 
     /** "partition, current offset, end, lag" of the topic that is read. */
     private List<String> offsets() {
         return columns(tool("--describe", "--group", GROUP), "TOPIC", "PARTITION", "CURRENT-OFFSET", "LOG-END-OFFSET", "LAG").stream()
-            .filter(row -> row.startsWith(TOPIC + " ")).map(row -> row.substring(TOPIC.length() + 1)).collect(Collectors.toList());
+            .filter(row -> row.startsWith(TOPIC + " ")).map(row -> row.substring(TOPIC.length() + 1)).toList();
     }
 
     private Map<Integer, Long> committed() throws Exception {
@@ -170,7 +170,7 @@ final class GroupClaims {
             claims.holds("it is there", steady.await(60, TimeUnit.SECONDS), "nothing");
             says("--list", tool("--list"), GROUP + "\n");
             claims.equal("--list --state", List.of(GROUP + " Stable"),
-                columns(tool("--list", "--state"), "GROUP", "STATE").stream().filter((GROUP + " Stable")::equals).collect(Collectors.toList()));
+                columns(tool("--list", "--state"), "GROUP", "STATE").stream().filter((GROUP + " Stable")::equals).toList());
             claims.holds("--list --state empty", !tool("--list", "--state", "empty").contains(GROUP + "\n"), "it is listed");
             says("--list --type classic", tool("--list", "--type", "classic").toLowerCase(), GROUP + "   ", "classic");
             claims.equal("--describe", List.of("0 3 5 2", "1 1 5 4"), offsets());
@@ -262,7 +262,7 @@ final class GroupClaims {
         Path file = Files.createTempFile("grp", ".csv");
         Files.writeString(file, tool("--reset-offsets", "--group", GROUP, "--topic", TOPIC, "--to-offset", "4", "--dry-run", "--export"));
         claims.equal("--export", List.of(TOPIC + ",0,4", TOPIC + ",1,4"),
-            Files.readAllLines(file).stream().filter(l -> !l.isBlank()).sorted().collect(Collectors.toList()));
+            Files.readAllLines(file).stream().filter(l -> !l.isBlank()).sorted().toList());
         reset("--from-file", Map.of(0, 4L, 1, 4L), "--from-file", file.toString());
         Files.delete(file);
         claims.equal("--describe after all that", List.of("0 4 5 1", "1 4 5 1"), offsets());
@@ -291,7 +291,7 @@ final class GroupClaims {
     private static List<String> topicsOf(KafkaConsumer<byte[], byte[]> consumer, int count) {
         long end = System.currentTimeMillis() + 60_000;
         while (consumer.assignment().size() != count && System.currentTimeMillis() < end) consumer.poll(Duration.ofMillis(50));
-        return consumer.assignment().stream().map(TopicPartition::toString).sorted().collect(Collectors.toList());
+        return consumer.assignment().stream().map(TopicPartition::toString).sorted().toList();
     }
 
     /** The brokers match the pattern against existing and future topics. */

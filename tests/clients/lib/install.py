@@ -1,8 +1,9 @@
 """install.py -- puts each client where its agent finds it, by its own package manager, from its manifest.
 
-Everything goes into the user's cache, under the digest of its manifest, so all checkouts share it.
+Everything goes into the user's cache, under the digest of its manifest and toolchain, so all checkouts share it.
 """
 import fcntl
+import functools
 import hashlib
 import os
 import pathlib
@@ -15,6 +16,8 @@ import threading
 HERE = pathlib.Path(__file__).resolve().parent.parent
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache", "jackdaw-clients")
 PYTHON = (HERE.parent.parent / ".python-version").read_text().strip()  # kafka-python's lz4 has no wheel for a newer one.
+TOOLCHAINS = {"go": ("1.27", "version"), "java": ("25", "--version"), "javac": ("25", "--version"), "mvn": ("3.10", "--version"),
+              "node": ("26", "--version")}  # The least version of each, and the argument that prints it.
 SHORT_RUN = ("-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")  # Options of a JVM.
 
 
@@ -56,17 +59,30 @@ def run(*command, cwd=None, problem=Missing):
     return done.stdout
 
 
+@functools.cache
+def toolchain(command):
+    """What the command prints as its version, if that is recent enough. Debian's packages are too old, so none is installed."""
+    least, argument = TOOLCHAINS[command]
+    if shutil.which(command) is None:
+        raise Missing(f"no {command}: install version {least} or later")
+    printed = run(command, argument).strip()
+    found = re.search(r"\d+(\.\d+)*", re.sub(r"\x1b\[[\d;]*m", "", printed))  # Maven prints colors.
+    if found is None or [*map(int, found[0].split("."))] < [*map(int, least.split("."))]:
+        raise Missing(f"{command} has version {found[0] if found else repr(printed)}: install version {least} or later")
+    return printed
+
+
 failures = {}  # What could not be made is not tried twice in a run.
 
 
-def once(target, manifests, make, toolchain=""):
-    """Returns the directory that was made from these very files by this toolchain, and makes it if there is none.
+def once(target, manifests, make, version=""):
+    """Returns the directory that was made from these very files by this version of a toolchain, and makes it if there is none.
 
     `target` becomes a link to it.
     """
     if target in failures:
         raise failures[target]
-    digest = hashlib.sha256(b"".join(f.read_bytes() for f in (pathlib.Path(__file__), *manifests)) + toolchain.encode()).hexdigest()
+    digest = hashlib.sha256(b"".join(f.read_bytes() for f in (pathlib.Path(__file__), *manifests)) + version.encode()).hexdigest()
     home = CACHE / f"{target.name}-{digest[:16]}"
     CACHE.mkdir(parents=True, exist_ok=True)
     with open(f"{home}.lock", "w") as lock:
@@ -110,26 +126,22 @@ def python(client):
     return install
 
 
-def go_since(minor):
-    go = need("go", "golang-go", "ca-certificates")
-    version = re.search(r"go1\.(\d+)", run(go, "version"))
-    if version is None or int(version[1]) < minor:
-        raise Missing(f"go is older than 1.{minor}")
-    return go
+def go_build(target, module, package, sources):
+    """A command line of the program, with the libraries that the module pins."""
+    def make(home):
+        run("go", "mod", "download", cwd=module)
+        run("go", "build", "-mod=readonly", "-o", str(home / "agent"), str(package), cwd=module, problem=Broken)
+
+    return [str(once(target, [*sources, module / "go.mod", module / "go.sum"], make, toolchain("go")) / "agent")]
 
 
 def go_module(client):
-    def install(directory):
-        module = HERE / client
-        sources = sorted(module.glob("*.go")) + [module / "go.mod", module / "go.sum"]
+    return lambda directory: go_build(directory / client, HERE / client, ".", sorted((HERE / client).glob("*.go")))
 
-        def make(target):
-            go = go_since(19)
-            run(go, "mod", "download", cwd=module)
-            run(go, "build", "-mod=readonly", "-o", str(target / "agent"), ".", cwd=module, problem=Broken)
 
-        return [str(once(directory / client, sources, make) / "agent")]
-    return install
+def current_franz(directory, source):
+    """A program of one file, with the franz-go of franz/go.mod."""
+    return go_build(directory / f"franz-{source.stem}", HERE / "franz", source, [source])
 
 
 def librdkafka(directory):
@@ -145,18 +157,20 @@ def librdkafka(directory):
 
 def jvm(*more):
     return ["java", *SHORT_RUN, "-Xmx256M", *more,
+            "--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow",  # Else the codecs and Scala cause warnings.
             "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",  # It starts sooner.
             f"-Dlog4j2.configurationFile={HERE / 'java/log4j2.properties'}"]
 
 
 def maven(*words):
     os.environ.setdefault("MAVEN_OPTS", " ".join(SHORT_RUN))
-    run(need("mvn", "maven", "ca-certificates"), "-q", "-B", *words)
+    toolchain("mvn")
+    run("mvn", "-q", "-B", *words)
 
 
 def jars(directory, pom=HERE / "java/pom.xml"):
     """What the manifest names."""
-    need("java", "default-jre-headless")
+    toolchain("java")
 
     def fetch(target):
         maven("-f", str(pom), "dependency:copy-dependencies", "-DincludeScope=runtime", f"-DoutputDirectory={target}")
@@ -175,21 +189,21 @@ def java_tools(directory):
                             "--bootstrap-server", f"127.0.0.1:{refusing.getsockname()[1]}", "--topic", "none", "--max-block-ms", "200"],
                            input=b"x\n", capture_output=True, check=False)
 
-    archive = once(directory / "archive", [HERE / "java/pom.xml"], make) / "classes.jsa"
+    archive = once(directory / "archive", [HERE / "java/pom.xml"], make, toolchain("java")) / "classes.jsa"
     # Java ignores an archive that does not fit, but its warning would go to standard output.
     return [*jvm(f"-XX:SharedArchiveFile={archive}", "-Xlog:disable"), "-cp", path]
 
 
 def compiled(directory, pom, sources):
     """A command line that takes a class of the sources or of the manifest's jars."""
-    need("javac", "default-jdk-headless")
+    version = toolchain("javac")
     home = jars(directory, pom)
 
     def compile_all(target):
-        run("javac", *(f"-J{option}" for option in SHORT_RUN), "-Xlint:all,-classfile,-processing", "-Werror", "-d", str(target),
-            "-cp", f"{home}/*", *map(str, sources), problem=Broken)
+        run("javac", *(f"-J{option}" for option in SHORT_RUN), "--release", TOOLCHAINS["javac"][0], "-Xlint:all,-classfile,-processing",
+            "-Werror", "-d", str(target), "-cp", f"{home}/*", *map(str, sources), problem=Broken)
 
-    classes = once(directory / "classes", [pom, *sources], compile_all)
+    classes = once(directory / "classes", [pom, *sources], compile_all, version)
     return [*jvm(), "-cp", f"{home}/*:{classes}"]  # An archive fits only if its jars come first.
 
 
@@ -225,27 +239,19 @@ def old_java(version):
     return install
 
 
+def node(target, manifest):
+    """A command line that takes a script, which finds the packages of the manifest."""
+    toolchain("node")
+    if shutil.which("npm") is None:
+        raise Missing("no npm: install the one that comes with Node.js")
+
+    def make(home):
+        shutil.copy(manifest, home / "package.json")
+        run("npm", "install", "--no-package-lock", "--no-audit", "--no-fund", "--ignore-scripts",
+            "--fetch-retries=1", "--fetch-retry-mintimeout=1000", "--fetch-retry-maxtimeout=5000", cwd=home)
+
+    return ["env", f"NODE_PATH={once(target, [manifest], make) / 'node_modules'}", "node"]
+
+
 def kafkajs(directory):
-    manifest = HERE / "kafkajs/package.json"
-
-    def make(target):
-        npm, _ = need("npm", "npm", "ca-certificates"), need("node", "nodejs")
-        shutil.copy(manifest, target / "package.json")
-        run(npm, "install", "--no-package-lock", "--no-audit", "--no-fund", "--ignore-scripts",
-            "--fetch-retries=1", "--fetch-retry-mintimeout=1000", "--fetch-retry-maxtimeout=5000",
-            cwd=target)
-
-    home = once(directory / "kafkajs", [manifest], make)
-    return ["env", f"NODE_PATH={home / 'node_modules'}", "node", str(HERE / "kafkajs/agent.js")]
-
-
-def current_franz(directory, source):
-    """A program with a franz-go that has transaction protocol 2. Go 1.21 and later fetch the toolchain that it needs."""
-    module = HERE.parent / "history/franz"
-
-    def make(target):
-        go = go_since(21)
-        run(go, "mod", "download", cwd=module)
-        run(go, "build", "-mod=readonly", "-o", str(target / "program"), str(source), cwd=module, problem=Broken)
-
-    return [str(once(directory / f"franz-{source.stem}", [source, module / "go.mod", module / "go.sum"], make) / "program")]
+    return [*node(directory / "kafkajs", HERE / "kafkajs/package.json"), str(HERE / "kafkajs/agent.js")]

@@ -4,12 +4,12 @@ import re
 from lib import wire
 from lib.cluster import wait_for
 
-FENCED = re.compile(r"fenced|old epoch|Invalid_?Producer_?Epoch|Error code = 90", re.IGNORECASE)  # Each client has its own wording.
+FENCED = re.compile(r"fenced|fences the current one|old epoch|Invalid_?Producer_?Epoch", re.IGNORECASE)  # Each client has its own wording.
 BUSY = re.compile(r"concurrent operation|due to request failures")
 
 
 def init(agent, id):
-    """sarama and franz-go leave the retry to the application while the coordinator loads, or aborts an earlier transaction."""
+    """sarama and franz-go can give up while the coordinator loads, or aborts an earlier transaction."""
     def attempt():
         try:
             return agent.ask(op="init", id=id) is not None

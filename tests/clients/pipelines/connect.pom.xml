@@ -2,7 +2,7 @@
   <!-- Kafka Connect and its file connector. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>jackdaw</groupId><artifactId>connect</artifactId><version>1</version><packaging>pom</packaging>
-  <properties><kafka>4.2.0</kafka><log4j>2.25.4</log4j></properties>
+  <properties><maven.compiler.release>25</maven.compiler.release><kafka>4.4.0</kafka><log4j>2.26.1</log4j></properties>
   <dependencies>
     <dependency><groupId>org.apache.kafka</groupId><artifactId>connect-runtime</artifactId><version>${kafka}</version></dependency>
     <dependency><groupId>org.apache.kafka</groupId><artifactId>connect-file</artifactId><version>${kafka}</version></dependency>

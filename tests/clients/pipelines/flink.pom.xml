@@ -2,7 +2,7 @@
   <!-- Flink and its Kafka connector. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>jackdaw</groupId><artifactId>flink</artifactId><version>1</version><packaging>pom</packaging>
-  <properties><flink>2.2.1</flink><log4j>2.25.4</log4j></properties>
+  <properties><maven.compiler.release>25</maven.compiler.release><flink>2.3.0</flink><log4j>2.26.1</log4j></properties>
   <dependencies>
     <dependency><groupId>org.apache.flink</groupId><artifactId>flink-clients</artifactId><version>${flink}</version></dependency>
     <dependency><groupId>org.apache.flink</groupId><artifactId>flink-streaming-java</artifactId><version>${flink}</version></dependency>

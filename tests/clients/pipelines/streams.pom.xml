@@ -1,13 +1,14 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
-  <!-- Kafka Streams, its end-to-end test programs and its examples. -->
+  <!-- Kafka Streams, its end-to-end test programs and the latest release of its examples. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>jackdaw</groupId><artifactId>streams</artifactId><version>1</version><packaging>pom</packaging>
-  <properties><kafka>4.2.0</kafka><log4j>2.25.4</log4j></properties>
+  <properties><maven.compiler.release>25</maven.compiler.release><kafka>4.4.0</kafka><log4j>2.26.1</log4j></properties>
   <dependencies>
     <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-streams</artifactId><version>${kafka}</version></dependency>
     <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-streams</artifactId><version>${kafka}</version><classifier>test</classifier></dependency>
-    <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-clients</artifactId><version>${kafka}</version><classifier>test</classifier></dependency>
-    <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-streams-examples</artifactId><version>${kafka}</version></dependency>
+    <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-streams</artifactId><version>${kafka}</version><classifier>test-fixtures</classifier></dependency>
+    <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-clients</artifactId><version>${kafka}</version><classifier>test-fixtures</classifier></dependency>
+    <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-streams-examples</artifactId><version>4.3.1</version></dependency>
     <dependency><groupId>org.apache.logging.log4j</groupId><artifactId>log4j-slf4j-impl</artifactId><version>${log4j}</version></dependency>
   </dependencies>
 </project>
