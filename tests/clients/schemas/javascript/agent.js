@@ -4,12 +4,19 @@
 const fs = require('fs')
 const https = require('https')
 const readline = require('readline')
-const { Kafka, Partitioners, logLevel } = require('kafkajs')
+const { Kafka, KafkaJSError, Partitioners, logLevel } = require('kafkajs')
+const Runner = require('kafkajs/src/consumer/runner')
 const client = require(`./${process.argv[2]}`)
 
 const RETRY = { initialRetryTime: 100, maxRetryTime: 300, retries: 60 }
 const producers = new Map()
 const describe = error => `${error.errorCode ?? error.status ?? error.type ?? error.name} ${error.message}`
+
+// If the brokers change while a consumer stops, KafkaJS starts new fetchers, which spin and block the event loop. An error ends them.
+const fetchFrom = Runner.prototype.fetch
+Runner.prototype.fetch = function (nodeId) {
+  return this.running ? fetchFrom.call(this, nodeId) : Promise.reject(new KafkaJSError('the consumer has stopped'))
+}
 
 function tls({ ca, identity }) {
   const own = identity && fs.readFileSync(identity)
