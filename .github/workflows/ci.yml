@@ -116,7 +116,7 @@ jobs:
       - uses: actions/setup-go@v6
         if: matrix.name == 'test'
         with:
-          go-version-file: tests/history/franz/go.mod
+          go-version-file: tests/clients/franz/go.mod
           cache: false
 
       # Each week begins without a cache, so that the cached roots get Debian's updates.

@@ -1,4 +1,4 @@
-// The load of tests/bench/transactions, which describes input and output, with franz-go. Built in the module tests/history/franz.
+// The load of tests/bench/transactions, which describes input and output, with franz-go. Built in the module tests/clients/franz.
 package main
 
 import (

@@ -8,7 +8,7 @@ import time
 from lib.cluster import Cluster, free_port, wait_for
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "e2e/support"))
-from secure import PLAIN_MODULE, Authority, Issuer, Nodes, free_ports, openssl  # noqa: E402
+from secure import PLAIN_MODULE, Authority, Issuer, Nodes, free_ports  # noqa: E402
 
 BROKERS = (1, 2, 3)
 USERS = ("writer", "reader", "linking-writer", "stranger")
@@ -83,9 +83,6 @@ class Secure(Verbs, Nodes):
     def up(self):
         controller, *ports = free_ports(7)
         self.ca, self.issuer, self.identities = Authority(self.dir), Issuer(self.dir, "key-1"), {}
-        # Python's default settings refuse a CA without a key usage.
-        openssl("req", "-x509", "-key", self.ca.key, "-out", self.ca.certificate, "-subj", "/CN=ca", "-days", 2,
-                "-addext", "keyUsage=critical,keyCertSign,cRLSign")
         self.bootstrap = ",".join(f"localhost:{port}" for port in ports[:3])
         self.urls = [f"https://localhost:{port}" for port in ports[3:]]
         (self.dir / "jwks.json").write_text(json.dumps({"keys": [self.issuer.jwk]}))

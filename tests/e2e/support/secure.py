@@ -43,7 +43,8 @@ class Authority:
             f"[ca]\ndefault_ca=c\n[c]\ndatabase={self.dir}/index\nnew_certs_dir={self.dir}\ncertificate={self.certificate}\n"
             f"private_key={self.key}\nrand_serial=yes\ndefault_md=sha256\ndefault_crl_days=2\nunique_subject=no\n"
             "copy_extensions=copy\npolicy=p\n[p]\nCN=optional\nOU=optional\nO=optional\n")
-        openssl("req", "-x509", *EC_KEY, "-keyout", self.key, "-out", self.certificate, "-subj", f"/CN={name}", "-days", 2)
+        openssl("req", "-x509", *EC_KEY, "-keyout", self.key, "-out", self.certificate, "-subj", f"/CN={name}", "-days", 2,
+                "-addext", "keyUsage=critical,keyCertSign,cRLSign")  # Python's default settings refuse a CA without it.
 
     def issue(self, name, subject=None, hosts="DNS:localhost,IP:127.0.0.1", expired=False):
         """Returns the path of a PEM file with the key and the certificate."""
