@@ -23,10 +23,10 @@
 #define WAIT_MAX_MS 30000
 #define FIRST_SEGMENT "00000000000000000000.log"
 
-#define WAIT(condition)                                          \
-    for (uint32_t waited = 0; !(condition); waited += 10) {      \
-        cr_assert_lt(waited, WAIT_MAX_MS, "never: " #condition); \
-        cluster_rig_run_ms(&rig, 10);                            \
+#define WAIT(condition)                                             \
+    for (uint32_t waited = 0; !(condition); waited += 10) {         \
+        cr_assert_lt(waited, WAIT_MAX_MS, "never: %s", #condition); \
+        cluster_rig_run_ms(&rig, 10);                               \
     }
 
 static struct cluster_rig rig;

@@ -13,17 +13,17 @@
 extern struct cluster_rig rig;
 
 /* Runs until the condition holds after an event. */
-#define AWAIT(condition)                                                                   \
-    for (uint64_t until_us = sim_now_us(rig.cluster.sim) + RACE_LIMIT_US; !(condition);) { \
-        race_step();                                                                       \
-        if (sim_now_us(rig.cluster.sim) > until_us) cr_assert_fail("never: " #condition);  \
+#define AWAIT(condition)                                                                     \
+    for (uint64_t until_us = sim_now_us(rig.cluster.sim) + RACE_LIMIT_US; !(condition);) {   \
+        race_step();                                                                         \
+        if (sim_now_us(rig.cluster.sim) > until_us) cr_assert_fail("never: %s", #condition); \
     }
 
 /* Runs for that time. The condition must hold after each event. */
-#define HOLDS_FOR_MS(ms, condition)                                      \
-    for (uint64_t until_us = sim_now_us(rig.cluster.sim) + (ms)*1000ull; \
-         sim_now_us(rig.cluster.sim) < until_us; race_step()) {          \
-        if (!(condition)) cr_assert_fail("does not hold: " #condition);  \
+#define HOLDS_FOR_MS(ms, condition)                                        \
+    for (uint64_t until_us = sim_now_us(rig.cluster.sim) + (ms) * 1000ull; \
+         sim_now_us(rig.cluster.sim) < until_us; race_step()) {            \
+        if (!(condition)) cr_assert_fail("does not hold: %s", #condition); \
     }
 
 struct cluster_options race_options(uint32_t broker_count);
