@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import pathlib
 import re
 import signal
 import subprocess
@@ -34,8 +35,9 @@ def python_environment() -> dict[str, str]:
     the tests share their compiled modules."""
     link = PYTHON_HOME / "bin/python3"
     link.parent.mkdir(parents=True, exist_ok=True)
-    link.unlink(missing_ok=True)
-    link.symlink_to(os.path.realpath(sys.executable))
+    if link.resolve() != (interpreter := pathlib.Path(sys.executable).resolve()):  # A runner within a test must not touch the link.
+        link.unlink(missing_ok=True)
+        link.symlink_to(interpreter)
     return {"PATH": f"{link.parent}:{os.environ['PATH']}", "PYTHONPYCACHEPREFIX": str(PYTHON_HOME / "cache"), "PYTHONDONTWRITEBYTECODE": ""}
 
 
