@@ -9,6 +9,8 @@ add_project_arguments(meson.get_compiler('c').get_supported_arguments([
   # Static libraries are position-independent. Without this, no function with external linkage is inlined.
   '-fno-semantic-interposition',
 ]) + ['-D_GNU_SOURCE'], language: 'c')
+# The line of a crash names the build ID. Debian's compilers add one by default, but other builds of GCC do not.
+add_project_link_arguments('-Wl,--build-id', language: ['c', 'cpp'])
 
 root = include_directories('.')
 threads = dependency('threads')
