@@ -205,7 +205,8 @@ static void register_broker(const struct request *request)
 {
     struct uuid incarnations[] = {NEW_INCARNATION, LAST_INCARNATION};
     bool has_last = request->disk != DISK_EMPTY && request->disk != DISK_OUTDATED;
-    struct rpc_msg m = {.kind = RPC_REGISTER, .register_broker.level_max = META_LEVEL};
+    static struct rpc_msg m; /* The record points into it until the commit. */
+    m = (struct rpc_msg){.kind = RPC_REGISTER, .register_broker.level_max = META_LEVEL};
     m.register_broker.id = request->id;
     m.register_broker.incarnation = NEW_INCARNATION;
     m.register_broker.shard_count = 1;
