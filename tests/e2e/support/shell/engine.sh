@@ -65,6 +65,13 @@ clean_engine() {
     && docker builder prune --force --keep-storage 2GB
 } >/dev/null
 
+# An engine that has started with the containers of an interrupted run can keep their ports after their removal. So it starts again.
+start_clean_engine() {
+  local left
+  start_engine && left=$(docker ps --all --quiet) && clean_engine || return 1
+  [ -z "$left" ] || { stop_engine && start_engine; }
+}
+
 # The base image debian:13, from debootstrap.
 import_base() {
   # shellcheck source=deploy/debian/root.sh
