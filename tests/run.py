@@ -9,7 +9,9 @@ import subprocess
 import sys
 
 sys.path.insert(0, f"{sys.path[0]}/runner")
+sys.path.insert(1, f"{sys.path[0]}/../clients/lib")
 import changes
+import install
 from jobs import TOP
 from schedule import Runner
 from sections import SECTIONS, jobs_of, short_run, with_prerequisites
@@ -17,15 +19,20 @@ from sections import SECTIONS, jobs_of, short_run, with_prerequisites
 GCC_MIN = 16
 
 
-def outdated_tools() -> list[str]:
-    """What the whole run needs beyond Debian's packages. The clients check their own toolchains."""
+def outdated_tools(has_clients: bool) -> list[str]:
+    """What the whole run needs beyond Debian's packages. Without its toolchain, a client would only be skipped."""
     python = (TOP / ".python-version").read_text().strip()
     gcc = subprocess.run(["gcc", "-dumpversion"], capture_output=True, text=True, check=True).stdout.strip()
     outdated = []
     if sys.version_info < tuple(map(int, python.split("."))):
-        outdated.append(f"Python {python} or later, but python3 is {sys.version.split()[0]}")
+        outdated.append(f"python3 has version {sys.version.split()[0]}: install version {python} or later")
     if int(gcc.split(".")[0]) < GCC_MIN:
-        outdated.append(f"GCC {GCC_MIN} or later, but gcc is {gcc}")
+        outdated.append(f"gcc has version {gcc}: install version {GCC_MIN} or later")
+    for command in install.TOOLCHAINS if has_clients else ():
+        try:
+            install.toolchain(command)
+        except install.Missing as reason:
+            outdated.append(str(reason))
     return outdated
 
 
@@ -50,8 +57,8 @@ def main() -> int:
     if options.list:
         print(*(job.name for job in jobs), sep="\n")
         return 0
-    if (sections or options.changed is not None) and (outdated := outdated_tools()):
-        print(*(f"test: this run needs {need}" for need in outdated), "test: the short run, without options, works with Debian's own tools",
+    if (sections or options.changed is not None) and (outdated := outdated_tools("clients" in sections)):
+        print(*(f"test: {need}" for need in outdated), "test: the short run, without options, works with Debian's own tools",
               sep="\n", file=sys.stderr)
         return 2
 
